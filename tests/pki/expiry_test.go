@@ -1,6 +1,9 @@
 package pki
 
 import (
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
 	"os"
 	"regexp"
 	"strings"
@@ -29,6 +32,15 @@ func expiring(spec tlsprofile.Spec) string {
 	return strings.Join(list, ", ")
 }
 
+func announced(p *tlsprofile.Profile) (what string) {
+	for _, e := range p.Expiries() {
+		if time.Now().After(e.Notice) {
+			what += e.What
+		}
+	}
+	return what
+}
+
 func TestExpiryIsAnnounced(t *testing.T) {
 	const root, mid, list = "the trusted CA (CN=root)", "the trusted CA (CN=mid)", "the CRL (CN=mid)"
 	lasts := func(from, to time.Duration) func(*chain) {
@@ -52,9 +64,18 @@ func TestExpiryIsAnnounced(t *testing.T) {
 		{"superseded CRL", func(c *chain) { lasts(-9, 1)(c); c.addCRL(c.mid) }, "", ""},
 		{"CRL without an end", func(c *chain) { c.midCRL.tbs.NextUpdate = time.Time{} }, "", ""},
 		{"intermediate", func(c *chain) { c.mid.NotAfter = hours(1) }, mid, mid},
-		{"expired CAs", func(c *chain) { c.root.NotAfter, c.mid.NotAfter = hours(-1), hours(-2) }, root, root},
-		{"CA in use beside a newer one", func(c *chain) { c.root.NotAfter = hours(1); otherCA(c, 99) }, "", root},
-		{"retired CA", func(c *chain) { c.addCRL(otherCA(c, 1)).tbs.NextUpdate = hours(-1) }, "", ""},
+		{"expired CAs", func(c *chain) { c.root.NotAfter, c.mid.NotAfter = hours(-1), hours(-2) }, root, mid},
+		{"CA in use beside a newer one", func(c *chain) { c.root.NotAfter = hours(1); otherCA(c, 99) }, root, root},
+		{"expired CA in use beside a newer one", func(c *chain) { c.root.NotAfter = hours(-1); otherCA(c, 99) }, "", root},
+		{"CA that expired with its peer", func(c *chain) { c.root.NotAfter, c.leaf.NotAfter = hours(-1), hours(-1) }, root, root},
+		{"CA without peers", func(c *chain) { otherCA(c, 1) }, "the trusted CA (CN=other)", ""},
+		{"expired CA without peers", func(c *chain) { otherCA(c, -1) }, "", ""},
+		{"public bundle", func(c *chain) {
+			for range 20 {
+				otherCA(c, 1)
+			}
+		}, "", ""},
+		{"retired CA", func(c *chain) { c.addCRL(otherCA(c, 1)).tbs.NextUpdate = hours(-1); otherCA(c, 8) }, "", ""},
 		{"CA renewed with its key", func(c *chain) {
 			old := *c.root
 			old.NotAfter, c.trusted = hours(1), []*cert{&old, c.root}
@@ -70,13 +91,7 @@ func TestExpiryIsAnnounced(t *testing.T) {
 		if !must(p.Reload()) {
 			t.Fatal("nothing was reloaded")
 		}
-		got := ""
-		for _, e := range p.Expiries() {
-			if time.Now().After(e.Notice) {
-				got += e.What
-			}
-		}
-		if got != k.running {
+		if got := announced(p); got != k.running {
 			t.Errorf("%s: the profile names %q, want %q", k.name, got, k.running)
 		}
 		f.Verifier.AllowExpiredCRL = true
@@ -91,5 +106,45 @@ func TestExpiryOfOwnChainIsAnnounced(t *testing.T) {
 	appendFile(t, f.Verifier.CertFile, must(os.ReadFile(f.Peer)))
 	if got := expiring(f.Verifier); got != "the intermediate CA (CN=mid)" {
 		t.Errorf("Check names %q", got)
+	}
+}
+
+func TestExpiredCAIsReportedOnceItRefusesAPeer(t *testing.T) {
+	for _, others := range [][]*cert{nil, {newCert("other", nil, true)}} {
+		for _, listener := range []bool{true, false} {
+			f := Case{change: func(c *chain) { c.root.NotAfter, c.trusted = hours(-1), append(c.trusted, others...) }}.Write(t, false)
+			p := must(tlsprofile.New(f.Verifier, zerolog.Nop()))
+			before := announced(p)
+			err := f.handshake(p, listener)
+			invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
+			if after := announced(p); before != "" || invalid.Reason != x509.Expired || after != "the trusted CA (CN=root)" {
+				t.Errorf("listener %v, %d other CAs: %q before, %q after the error %v", listener, len(others), before, after, err)
+			}
+		}
+	}
+}
+
+func TestLastOfChainMayBeCrossCertificate(t *testing.T) {
+	for _, k := range []struct {
+		ends []time.Duration // the router's certificate was issued at -9
+		want string
+	}{
+		{[]time.Duration{-1}, "own chain "},
+		{[]time.Duration{-10}, "own cross "},
+		{[]time.Duration{-10, -1}, "own chain cross "},
+	} {
+		spec := Case{change: func(c *chain) { c.trusted, c.crls = nil, nil }}.Write(t, false).Verifier
+		for _, end := range k.ends {
+			ca := newCert("ca", newCert("old", nil, true), true)
+			ca.NotBefore, ca.NotAfter = hours(-99), hours(end)
+			appendFile(t, spec.CertFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.der()}))
+		}
+		got := ""
+		for _, e := range must(tlsprofile.New(spec, zerolog.Nop())).Expiries() {
+			got += e.Part + " "
+		}
+		if got != k.want {
+			t.Errorf("%v: got %q, want %q", k.ends, got, k.want)
+		}
 	}
 }

@@ -32,11 +32,12 @@ func newTrust(certs []*x509.Certificate, levels trustLevels) trust {
 	for _, c := range certs {
 		issued[c] = !selfIssued(c) && slices.ContainsFunc(bySubject[string(c.RawIssuer)], func(ca *x509.Certificate) bool { return c.CheckSignatureFrom(ca) == nil })
 	}
+	used := newUsedKeys(certs)
 	t := trust{
 		list:    certs,
-		used:    newUsedKeys(certs),
-		servers: newVerifier(x509.ExtKeyUsageServerAuth, certs, issued, levels[x509.ExtKeyUsageServerAuth]),
-		clients: newVerifier(x509.ExtKeyUsageClientAuth, certs, issued, levels[x509.ExtKeyUsageClientAuth]),
+		used:    used,
+		servers: newVerifier(x509.ExtKeyUsageServerAuth, certs, issued, levels[x509.ExtKeyUsageServerAuth], used),
+		clients: newVerifier(x509.ExtKeyUsageClientAuth, certs, issued, levels[x509.ExtKeyUsageClientAuth], used),
 	}
 	t.all = t.servers.roots(certs)
 	return t
@@ -61,6 +62,9 @@ func (t *trust) verify(state tls.ConnectionState, usage x509.ExtKeyUsage) (err e
 	}
 	if v.usage = usage; len(chains) == 0 || len(v.intermediates) > 0 {
 		if chains, err = v.chains(leaf, state.PeerCertificates[1:]); err != nil {
+			if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+				t.used.mark([]*x509.Certificate{invalid.Cert})
+			}
 			return err
 		}
 	}

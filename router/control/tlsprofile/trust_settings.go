@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // A purpose is what a peer's certificate is verified for.
@@ -88,13 +89,16 @@ type verifier struct {
 }
 
 // newVerifier sorts certs. issued has those whose issuer is among them.
-func newVerifier(usage x509.ExtKeyUsage, certs []*x509.Certificate, issued map[*x509.Certificate]bool, levels map[string]trustLevel) verifier {
+func newVerifier(usage x509.ExtKeyUsage, certs []*x509.Certificate, issued map[*x509.Certificate]bool, levels map[string]trustLevel, used usedKeys) verifier {
 	v := verifier{usage: usage, levels: levels, all: x509.NewCertPool(), anchors: x509.NewCertPool()}
 	for _, c := range certs {
 		anchor := !issued[c]
 		if levels[string(c.Raw)] == trusted {
 			c, anchor = new(*c), true
 			c.ExtKeyUsage, c.UnknownExtKeyUsage = nil, nil
+		}
+		if usage == x509.ExtKeyUsageClientAuth && time.Now().After(noticeTime(c.NotBefore, c.NotAfter)) {
+			used.addProbe(v.all, c) // not for every CA, since it costs a second signature check
 		}
 		if v.all.AddCert(c); anchor {
 			v.anchors.AddCert(c)

@@ -38,3 +38,12 @@ func TestClockBehindExplainsMissingSites(t *testing.T) {
 		}
 	}
 }
+
+func TestExpiredCrossCertificateIsOnlyAWarning(t *testing.T) {
+	for part, alerts := range map[string]bool{"chain": true, "cross": false} {
+		list := new(Tracker).Update(after(day, Snapshot{Expiries: []tlsprofile.Expiry{{Profile: "tls", Part: part, End: start}}}))
+		if len(list) != 1 || list[0].Critical != alerts || list[0].Expires.IsZero() == alerts {
+			t.Errorf("%s: %+v", part, list)
+		}
+	}
+}

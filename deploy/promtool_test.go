@@ -101,7 +101,18 @@ var alarms = []alarm{
 	{"SluiceCertificateEndsSoon", map[string]string{
 		`sluice_certificate_end_seconds{instance="a",profile="tls"}`:         "86400x20", // short-lived, and no problem
 		`sluice_expiring_end_seconds{instance="a",profile="tls",part="crl"}`: "_x5 9000x5 stale",
+		`sluice_info{instance="a",version="0.6.0+20270101.abc"}`:             "1x20",
+		`sluice_certificate_end_seconds{instance="b",profile="tls"}`:         "86400x20",
+		`sluice_info{instance="b",version="0.10.0"}`:                         "1x20",
 	}, []int{6, 10}, []int{4, 12}},
+	{"SluiceCertificateEndsSoon", map[string]string{
+		`sluice_certificate_end_seconds{instance="a",profile="tls"}`: "86400x10 9999999x10",
+		`sluice_info{instance="a",version="0.5.0"}`:                  "1x20",
+	}, []int{1, 10}, []int{11}},
+	{"SluiceCertificateEndsSoon", map[string]string{
+		`sluice_certificate_end_seconds{instance="a",profile="tls"}`: "86400x10",
+		`sluice_info{instance="a",version="85a47b2"}`:                "1x10",
+	}, []int{1}, nil},
 	{"SluiceCertificateEnded", map[string]string{
 		`sluice_certificate_end_seconds{instance="a",profile="tls"}`:        "9999999x20",
 		`sluice_expiring_end_seconds{instance="a",profile="tls",part="ca"}`: "1x10 stale",

@@ -256,7 +256,11 @@ groups:
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMemoryShort'
 
       - alert: SluiceCertificateEndsSoon
-        expr: min without (part) (sluice_expiring_end_seconds - time() > 0)
+        # Routers before 0.6 lack the first metric.
+        expr: >-
+          min without (part) (sluice_expiring_end_seconds - time() > 0)
+          or (0 < sluice_certificate_end_seconds - time() < 30 * 86400
+          unless on (instance) sluice_info{version=~"(0[.]([6-9]|[1-9][0-9]+)|[1-9][0-9]*[.][0-9]+)[.].*"})
         labels:
           severity: warning
         annotations:

@@ -54,8 +54,8 @@ const (
 // metered is the part of a Receiver that has a Meter.
 type metered struct {
 	Meter
-	report Report // the peer's last
-	rtt    int64  // smoothed
+	report peerReport // the peer's last
+	rtt    int64      // smoothed
 
 	granted  amqp.SequenceNo // the limit in the last flow
 	probe    amqp.SequenceNo // the limit in the flow that asked for an echo
@@ -70,7 +70,8 @@ type metered struct {
 
 // SetMeter has m decide the link's credit. It is called from Forwarder.Join.
 func (r *Receiver) SetMeter(m Meter) {
-	r.metered = &metered{Meter: m, report: Report{Until: r.credit.Limit, Repeats: r.peer.MeshCredit}, granted: r.credit.Limit}
+	r.metered = &metered{Meter: m, granted: r.credit.Limit}
+	r.metered.report.Report = Report{Until: r.credit.Limit, Repeats: r.peer.MeshCredit}
 	if !r.ep.Asked() {
 		r.metered.rtt = clock.Now() - r.boundAt // of the attach
 	}

@@ -23,8 +23,12 @@ type Report struct {
 	Stored bool
 	// Repeats says that the router sends its messages again if the connection breaks, so that they should wait there.
 	Repeats bool
+}
 
-	role Role // of the receiving end; only in a report that has been received
+// A peerReport is one that has been received.
+type peerReport struct {
+	Report
+	role Role // of the receiving end
 }
 
 // Keys in the properties of a flow.
@@ -67,14 +71,14 @@ func decodeBurst(f *frames.Flow) int32 {
 // BurstCredit is the part of the link's credit that no receiver has given. Destination.Grant leaves it out.
 func (s *Sender) BurstCredit() int32 { return s.burst.Load() }
 
-func decodeReport(f *frames.Flow) Report {
+func decodeReport(f *frames.Flow) peerReport {
 	p, _ := decodeProperties(f)
 	return p
 }
 
 // decodeProperties reads a flow. It skips unknown properties, and stops at a malformed one.
-func decodeProperties(f *frames.Flow) (p Report, burst uint32) {
-	p = Report{Until: f.DeliveryCount + amqp.SequenceNo(min(f.Available, 1<<20))}
+func decodeProperties(f *frames.Flow) (p peerReport, burst uint32) {
+	p.Until = f.DeliveryCount + amqp.SequenceNo(min(f.Available, 1<<20))
 	d := encoding.NewDecoder(f.Properties)
 	n, body, err := d.Map()
 	for ; err == nil && n >= 2; n -= 2 {

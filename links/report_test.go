@@ -27,7 +27,7 @@ func TestDecodeReport(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := decodeReport(&frames.Flow{DeliveryCount: math.MaxUint32, Available: 3, Properties: b}); got != c.want {
+		if got := decodeReport(&frames.Flow{DeliveryCount: math.MaxUint32, Available: 3, Properties: b}).Report; got != c.want {
 			t.Errorf("%s: got %+v, want %+v", c.name, got, c.want)
 		}
 	}
@@ -44,18 +44,18 @@ func TestReport_OvertakenByDeliveries(t *testing.T) {
 // Any flow decodes to a report that is within range and survives a round trip.
 func FuzzDecodeReport(f *testing.F) {
 	var seed frames.Flow
-	(&Report{Priority: 9, Shared: true, Stored: true}).encode(&seed)
+	(&Report{Priority: 9, Shared: true, Stored: true, Repeats: true}).encode(&seed)
 	for n := range len(seed.Properties) + 1 {
 		f.Add(uint32(n), uint32(math.MaxUint32)>>n, seed.Properties[:n])
 	}
 	f.Fuzz(func(t *testing.T, count, available uint32, properties []byte) {
 		flow := frames.Flow{DeliveryCount: amqp.SequenceNo(count), Available: available, Properties: properties}
-		got := decodeReport(&flow)
+		got := decodeReport(&flow).Report
 		if n := got.Until.Sub(flow.DeliveryCount); n < 0 || uint32(n) > available || got.Priority > 9 {
 			t.Fatalf("out of range: %+v", got)
 		}
 		got.encode(&flow)
-		if again := decodeReport(&flow); again != got {
+		if again := decodeReport(&flow).Report; again != got {
 			t.Fatalf("%+v became %+v", got, again)
 		}
 	})

@@ -63,6 +63,12 @@ func (b *Balance) counts() BalanceCounts {
 	return c
 }
 
+// UnderWay is how many messages have not ended.
+func (b *Balance) UnderWay() int64 {
+	c := b.counts()
+	return c.UnderWay()
+}
+
 // end counts n messages that have come in earlier.
 func (b *Balance) end(f Fate, n uint64) {
 	b.ended[f].Add(n)

@@ -154,3 +154,29 @@ func TestShutdown_TransitRouterIgnoresBacklog(t *testing.T) {
 		})
 	}
 }
+
+// Jobs count at their first router, wherever the worker is that holds them.
+func TestShutdown_LogsUnsettledJobs(t *testing.T) {
+	for _, line := range []string{"A", "A-B", "A-E", "E-A", "E-A-B"} {
+		for i := range strings.Count(line, "-") + 1 {
+			executeWithoutLedger(t, loggedLine(line), func(r *run) {
+				r.worker(r.far, tasks, 15, time.Hour)
+				r.sendAndLeave(tasks, tasks, 20)
+				_, lines := r.timeShutdown(r.routers[i])
+				if i == 0 && (len(lines) != 2 || !strings.Contains(lines[0], "messages=20")) || i > 0 && lines != nil {
+					r.Errorf("%s: the log of %s has %q", line, r.routers[i].ID, lines)
+				}
+			})
+		}
+	}
+}
+
+func TestShutdown_DeliversWhatAnEdgeRouterHasLeft(t *testing.T) {
+	executeWithoutLedger(t, loggedLine("E-A-B"), func(r *run) {
+		w := r.worker(r.far, tasks, 1, 700*time.Millisecond)
+		r.sendAndLeave(tasks, tasks, 20)
+		r.shutDown(r.near)
+		r.shutDown(site{router: r.routers[1]})
+		r.awaitReceived(timeout, 20, w)
+	})
+}

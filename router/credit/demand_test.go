@@ -35,3 +35,50 @@ func TestDemandKeepsDeadlinesThroughEarlierTicks(t *testing.T) {
 		t.Errorf("the request is %+v", last)
 	}
 }
+
+// A router that knows of 10 messages hears at once of each change that affects its grants, and of no other.
+func TestDemandReportsChanges(t *testing.T) {
+	for _, c := range []struct {
+		waiting        int
+		priority       uint8
+		stored, speaks bool
+	}{
+		{10, 4, false, false},
+		{20, 4, false, false},
+		{3, 4, false, false},
+		{21, 4, false, true},
+		{0, 4, false, true},
+		{11, 9, false, true},
+		{10, 1, false, true},
+		{10, 4, true, true},
+	} {
+		var d Demand
+		d.Add(1, new(Router), 1, noLoad{})
+		d.Waits(1, 10, 4, 1)
+		d.Tell(1, func(*Router, Need) {})
+		d.Stored = c.stored
+		d.Waits(2, c.waiting, c.priority, 1)
+		var got, want Need
+		d.Tell(2, func(_ *Router, n Need) { got = n })
+		if c.speaks {
+			want = Need{Serial: 2, Waiting: uint32(c.waiting), Priority: c.priority, Stored: c.stored}
+		}
+		if got != want {
+			t.Errorf("%+v: the router hears %+v", c, got)
+		}
+	}
+}
+
+// The router answers, but does not know of that credit.
+func TestDemandReturnsCreditThatNobodyRecalls(t *testing.T) {
+	d, r := new(Demand), new(Router)
+	g := d.Add(1, r, 1, noLoad{})
+	for now := int64(1); now < 11_000*ms; now += 100 * ms {
+		d.Tick(now)
+		d.Waits(now, 5-int(g.granted), 4, 1)
+		d.Tell(now, func(_ *Router, n Need) { d.Grant(now, r, Grant{Ledger: 1, Serial: n.Serial, Granted: 5}) })
+	}
+	if g.returned != 5 {
+		t.Errorf("%d of 5 are returned", g.returned)
+	}
+}

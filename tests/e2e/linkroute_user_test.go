@@ -54,7 +54,9 @@ func TestLinkRoute_UserID(t *testing.T) {
 				l := route(m.Router("A"), jmsBroker(m.Router("B"), "broker"), amqptest.Sending("s", 0, "orders"))
 				l.says(amqptest.Flow(0, 0, 10))
 				l.client.Until("credit", "flow")
-				l.client.Stream(amqptest.Transfer(0, 0), c.message, c.frame)
+				l.client.Write(amqptest.With(amqptest.Transfer(0, 0), slices.Concat(own, body)))
+				l.broker.Message("a good message, which vouches for no other")
+				l.client.Stream(amqptest.Transfer(0, 1), c.message, c.frame)
 				if c.refusal == "" {
 					if _, got, _ := l.broker.Message(""); !bytes.Equal(got, c.message) {
 						t.Errorf("the broker got %q", got)
@@ -66,7 +68,7 @@ func TestLinkRoute_UserID(t *testing.T) {
 					t.Errorf("the broker got %v", got)
 				}
 				if c.refusal == rejected {
-					l.client.Write(amqptest.With(amqptest.Transfer(0, 1), body))
+					l.client.Write(amqptest.With(amqptest.Transfer(0, 2), body))
 					l.broker.Message("the link goes on")
 				}
 			}))

@@ -50,3 +50,23 @@ func TestMessageThatExpiresBehindTheWindowReturnsItsCredit(t *testing.T) {
 		in.Want("the third takes the credit of the second", "transfer")
 	})
 }
+
+func TestRoutedSenderGetsCreditWhenMemoryReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{LinkRoutes: orders, MemoryLimit: 64 << 20})
+		l := route(r, r.Broker("broker"), peer.Sending("s", 0, "orders"))
+		charge := func(bytes int64) {
+			for _, c := range r.Inside().All() {
+				if c.Role == config.RoleNormal {
+					c.Driver.Conn().Holder().Charge(bytes)
+				}
+			}
+		}
+		most := r.Memory().Share() * 2 / 3
+		charge(most)
+		l.says(peer.Flow(0, 0, 10))
+		l.client.WantIdle("its connection holds too much")
+		charge(-most)
+		l.client.Until("nobody else says anything", "flow handle=0 link-credit=10")
+	})
+}

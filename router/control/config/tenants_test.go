@@ -85,7 +85,7 @@ func TestOneLoginForTwoTenants(t *testing.T) {
 		{passwords, with(staff, "staff", "operators"), ""},
 
 		{passwords, tenant + open, unlisted},
-		{passwords, tenant + "allowUnknownUser: true, groups: {$default: {remoteHosts: '*'}}", unlisted},
+		{passwords, tenant + "allowUnknownUser: true, groups: {$default: {remoteHosts: '*'}}", "remove allowUnknownUser and list"},
 		{passwords + ", multiTenant: true", open, unlisted},
 		{passwords, tenant + with(open, "Hosts: '*'", "Hosts: 10.0.0.1"), unlisted},
 		{passwords, tenant + with(open, "Hosts: '*'", "Hosts: 10.0.0.2"), unlisted}, // root comes from anywhere

@@ -16,6 +16,7 @@ function validity(c, problems) {
   if (left <= 0) return { level: "severe", state: "Expired" };
   if (c.notBefore > now) return { level: "severe", state: "Not yet valid" };
   // Only the router knows which CAs are in use, and what is renewed automatically.
+  /** @param {Entity} p */
   const names = (p) => c.usage === "own" ? p.identity.endsWith(`certificate/${c.sslProfile}`) : p.text.includes(`CA (${c.subject})`);
   const soon = problems.some((p) => p.kind === "certificate" && p.router.id === c.router.id && p.subject === c.sslProfile && names(p));
   return { level: soon ? "mild" : "good", state: `${duration(left)} left` };

@@ -161,7 +161,7 @@ func TestProblems_LongJobWithoutTimeout(t *testing.T) {
 
 // Ten minutes with bursts, five-minute jobs and a rolling restart.
 func TestProblems_NoneForBusyWorkers(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	bubbles(func(t *testing.T) {
 		n := edgeNetwork(t, jobQueues)
 		routers := []*bubble.Router{n.e, n.Router("A"), n.Router("B"), n.f}

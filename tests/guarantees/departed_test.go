@@ -7,12 +7,14 @@ import (
 	"sluice/amqp/frames"
 	"sluice/buffers"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 var departurePaths = [][]string{{"A"}, {"A", "B"}, {"E", "A"}, {"E1", "A", "E2"}}
 
 // Senders that all have credit exceed the high mark together. A clean close keeps their unsettled messages.
 func TestDeparted_CleanCloseLosesNothing(t *testing.T) {
+	slow.Matrix(t, 3)
 	for name, leave := range map[string]func(*sender){
 		"link":       func(s *sender) { s.conn.send(0, &frames.Detach{Closed: true}) },
 		"session":    func(s *sender) { s.conn.send(0, &frames.End{}) },

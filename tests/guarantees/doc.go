@@ -20,7 +20,7 @@
 // TestRandom runs seeded sequences of the matrix's events, on each path and at many sites; -seeds sets how many.
 //
 // TestMixed combines all features. Each seed draws a plan (mixed_features_test.go): a topology,
-// kinds of addresses, messages, slow clients and faults. A phase without faults ends the run.
+// kinds of addresses, messages, slow clients, faults and the age of the routers. A phase without faults ends the run.
 // Every message is then checked (mixed_checks_test.go), and the routers must be as they were at
 // the start (mixed_census_test.go). With -v, the test counts the messages that each exception has
 // excused (mixed_exceptions_test.go). To run 200 seeds with two features, and to replay one:

@@ -40,7 +40,7 @@ func (m *mixed) workerReattaches() {
 	if p == nil {
 		return
 	}
-	address, gap := fmt.Sprint(tasks, "/reattached", len(m.probes)), m.upTo(2*m.plan.rtt+2*tick)
+	address, gap := fmt.Sprint(tasks, "/reattached", len(m.probes)), m.upTo(2*m.rtt+2*tick)
 	client, workers := p.connect(p.sites[0]), p.connect(p.sites[1])
 	w := p.receiveOn(workers, address, 0)
 	p.later(func() {

@@ -23,7 +23,7 @@ var (
 	mixedFirst   = flag.Int("mixed.first", -1, "first seed of the mixed test; by default 0, or a random one with -mixed.time")
 	mixedSeeds   = flag.Int("mixed.seeds", 0, "number of seeds; by default 40, 8 with -short, or unlimited with -mixed.time")
 	mixedTime    = flag.Duration("mixed.time", 0, "how long to go on with further seeds")
-	mixedTwice   = flag.Int("mixed.twice", 3, "number of seeds that run twice under the seeded scheduler, and must give the same trace")
+	mixedTwice   = flag.Int("mixed.twice", 3, "number of seeds that run twice under the seeded scheduler, and must give the same trace; at most 1 with -short")
 	mixedWith    = flag.String("mixed.with", "", "features that every run has, separated by commas")
 	mixedWithout = flag.String("mixed.without", "", "features that no run has, separated by commas")
 )
@@ -49,7 +49,8 @@ func TestMixed(t *testing.T) {
 		}
 		running.Go(func() {
 			defer func() { <-slots }()
-			c, err := runSeedProcess(seed, i < *mixedTwice && seeded())
+			twice := i < *mixedTwice && (i == 0 || !testing.Short())
+			c, err := runSeedProcess(seed, twice && seeded())
 			mu.Lock()
 			defer mu.Unlock()
 			total.add(c)

@@ -66,6 +66,7 @@ func TestHungWorkerLeavesItsPartToOthers(t *testing.T) {
 
 // A subscriber that is steadily too slow catches up each time that it is skipped. It holds the others up only once.
 func TestSlowSubscriberGetsOnePatience(t *testing.T) {
+	slow.Matrix(t, 3)
 	for name, source := range map[string]string{"topic": event, "shared": "$share/a/" + event} {
 		for _, routers := range [][]string{{"A"}, {"A", "B"}, {"E", "A"}, {"A", "E"}} {
 			f := fixture{addressKind: addressKind{name: name, target: event, source: source}}

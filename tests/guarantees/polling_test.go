@@ -11,6 +11,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	"sluice/tests/raw"
 )
 
@@ -148,6 +149,7 @@ func TestPollingKeepsWhatItsSenderWouldNotResend(t *testing.T) {
 
 // What its sender would not resend counts as dropped once, from any router and link. A persistent message is only sent back.
 func TestPollingCountsWhatItsSenderWouldNotResend(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, p := range paths[:5] {
 		for _, target := range []string{jobs, ""} {
 			for _, sender := range []string{"presettled", "non-persistent", "persistent"} {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/tests/harness/slow"
 )
 
 // Two subscribers that settle second take the same messages in different orders. If each copy kept its place in a
@@ -74,6 +75,7 @@ func TestEdgeSubscribersThatSettleSecondDoNotBlockEachOther(t *testing.T) {
 
 // A receiver that settles second keeps a delivery until it is settled. Once the sender has left, that is up to the routers.
 func TestEveryOutcomeIsSettledAfterTheSenderLeaves(t *testing.T) {
+	slow.Matrix(t, 3)
 	const senders, each = 20, 200
 	outcomes := []messaging.DeliveryState{
 		messaging.Released, messaging.Modified(true, false, nil), messaging.Modified(true, true, nil),

@@ -232,6 +232,7 @@ func TestStallLosesNothing(t *testing.T) {
 }
 
 func TestDeadConnectionCountsLosses(t *testing.T) {
+	slow.Test(t)
 	slow.Matrix(t, 5)
 	upstream := []topology{singlePaths[0], singlePaths[2], {"standby", "E", "B", "A-B E=A E-B"}}
 	for name, c := range map[string]struct {

@@ -51,6 +51,7 @@ func (r *run) traffic(pattern string, credit int) (w *worker, send func(n int)) 
 
 // A burst to an idle receiver takes one round trip, on a new link and after a pause.
 func TestWideMesh_Burst(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, routers := range []string{"A-B", "E-A", "A-E", "E1-A-B-E2"} {
 		for _, b := range []struct {
 			pattern              string

@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"testing/synctest"
 	"time"
 
@@ -111,12 +110,15 @@ func (r *Router) rememberAddresses() {
 type audit struct {
 	phase   phase
 	subject string
-	seen    map[reflect.Value]bool
+	seen    map[object]bool
 	faults  []string
 }
 
+// An object has the address of its first field, but another size.
+type object struct{ address, size uintptr }
+
 func (r *Router) audit(p phase) (faults []string) {
-	a := &audit{phase: p, subject: "router " + r.ID, seen: make(map[reflect.Value]bool)}
+	a := &audit{phase: p, subject: "router " + r.ID, seen: make(map[object]bool, 64)}
 	a.visit(reflect.ValueOf(r.Inside().Shared))
 	a.visit(reflect.ValueOf(r.Memory()))
 	for partner := range r.partners {
@@ -160,21 +162,24 @@ func (a *audit) visit(v reflect.Value) {
 		}
 		return
 	}
-	if !v.IsValid() || v.IsNil() || a.seen[v.Elem()] {
+	if !v.IsValid() || v.IsNil() {
 		return
 	}
-	a.seen[v.Elem()] = true
-	kind := v.Type().Elem().String()
-	row := counters[kind]
-	for _, names := range []string{row.idle, row.stopped}[:a.phase+1] {
-		for name := range strings.FieldsSeq(names) {
-			if f := field(v, name); !isEmpty(f) {
-				a.faults = append(a.faults, fmt.Sprintf("%s: %s.%s is %+v", a.subject, kind, name, f))
+	row := rowOf(v.Type().Elem())
+	id := object{v.Pointer(), v.Type().Elem().Size()}
+	if a.seen[id] {
+		return
+	}
+	a.seen[id] = true
+	for _, paths := range row.zero[:a.phase+1] {
+		for _, p := range paths {
+			if f := p.in(v); !isEmpty(f) {
+				a.faults = append(a.faults, fmt.Sprintf("%s: %v.%s is %+v", a.subject, v.Type().Elem(), p.name, f))
 			}
 		}
 	}
-	for name := range strings.FieldsSeq(row.follow) {
-		a.visit(field(v, name))
+	for _, p := range row.follow {
+		a.visit(p.in(v))
 	}
 }
 
@@ -204,42 +209,4 @@ func (a *audit) compareCredit(at *forward.Address) {
 	if known {
 		a.want("the sum of the credit", field(v, "dests.credit").Int(), free)
 	}
-}
-
-func isEmpty(v reflect.Value) bool {
-	if v.Kind() == reflect.Map || v.Kind() == reflect.Slice {
-		return v.Len() == 0
-	}
-	return !v.IsValid() || v.IsZero()
-}
-
-// field follows a path of field names. Behind a nil pointer the result is invalid.
-func field(v reflect.Value, path string) reflect.Value {
-	for name := range strings.SplitSeq(path, ".") {
-		owner := reflect.Indirect(v)
-		if !owner.IsValid() {
-			return owner
-		}
-		v = owner.FieldByIndex(indexOf(fieldName{owner.Type(), name}))
-	}
-	return v
-}
-
-type fieldName struct {
-	owner reflect.Type
-	name  string
-}
-
-var indexes sync.Map // by fieldName, because a search would be most of the audit's time
-
-func indexOf(n fieldName) []int {
-	if index, known := indexes.Load(n); known {
-		return index.([]int)
-	}
-	f, exists := n.owner.FieldByName(n.name)
-	if !exists {
-		panic(fmt.Sprintf("the audit of package bubble reads %v.%s, which does not exist", n.owner, n.name))
-	}
-	indexes.Store(n, f.Index)
-	return f.Index
 }

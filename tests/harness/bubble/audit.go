@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/amqp/clock"
 	"sluice/links"
 	"sluice/router/forward"
 )
@@ -26,7 +27,7 @@ const (
 // counters lists by type the fields that are zero or empty from each phase on, and those that lead to more objects.
 var counters = map[string]struct{ idle, stopped, follow string }{
 	"admission.Router": {idle: "Table.unattended", stopped: "leftovers.orphans Quota.accounts Quota.groups Quota.items"},
-	"buffers.Pool":     {idle: "overflow", stopped: "holders committed footprint waiting.all windows.used"},
+	"buffers.Pool":     {idle: "overflow", stopped: "holders committed footprint waiting.all"},
 	"buffers.Holder":   {idle: "overflow", stopped: "held reserved committed footprint"},
 
 	"transport.Endpoint": {follow: "session"},
@@ -125,6 +126,8 @@ func (r *Router) audit(p phase) (faults []string) {
 		a.visit(reflect.ValueOf(partner))
 	}
 	if p == stopped {
+		lent, _ := r.Memory().WindowPool(clock.Now() + int64(time.Minute)) // an idle window's loan ends when somebody looks
+		a.want("the used window pool", lent, 0)
 		a.want("the charged memory", r.Memory().Charged(), 0)
 		r.Inside().Shared.Table.Ledger.Each(func(address string, c links.BalanceCounts, _ *links.Failure) {
 			a.want("the open balance of "+address, c.UnderWay(), 0)

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/buffers"
 	"sluice/router/internal/base/lock"
 )
 
@@ -16,6 +17,7 @@ type Router struct {
 
 	trip   atomic.Int64 // nanoseconds, smoothed; 0 while it is not known
 	minRTT atomic.Int64 // the least of the recent samples
+	slow   atomic.Int32 // samples in a row that show a long path, up to distantSamples
 	burst  atomic.Int64 // bytes sent without credit (burst.go)
 
 	mu    lock.Mutex[Router] // guards the fields below, which are about the last letter of the router
@@ -51,6 +53,8 @@ func (r *Router) Heard(l *Letter, now uint64) {
 const (
 	// minRTTLife is for how many microseconds the minimum holds, since the path may become longer.
 	minRTTLife = uint64(10 * time.Second / time.Microsecond)
+	// distantSamples tell a long path from a router that was busy for a moment.
+	distantSamples = 16
 	// firstTrip is what a trip counts as until one has been measured.
 	firstTrip = int64(2 * time.Millisecond)
 	// leastPatience is the shortest time after which silence means something: a
@@ -69,10 +73,19 @@ func (r *Router) Trip() int64 {
 // MinRTT is the round-trip time without queueing, in nanoseconds; 0 while it is unknown.
 func (r *Router) MinRTT() int64 { return r.minRTT.Load() }
 
+// Distant reports whether the path has proved long. One slow sample must not allow bursts: they need no letters, so no
+// other sample would follow.
+func (r *Router) Distant() bool { return r.slow.Load() == distantSamples }
+
 // Measured adds a round trip that has been measured.
 func (r *Router) Measured(trip int64) {
 	if least := r.MinRTT(); least == 0 || trip < least {
 		r.minRTT.Store(trip)
+	}
+	if trip < buffers.LongRTT {
+		r.slow.Store(0)
+	} else {
+		r.slow.Store(min(r.slow.Load()+1, distantSamples))
 	}
 	old := r.trip.Load()
 	if old != 0 {

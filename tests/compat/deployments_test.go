@@ -20,12 +20,14 @@ import (
 	"sluice/tests/raw"
 )
 
-// deployments are ordinary uses of a release. Each fails if it loses, repeats or reorders more than its fault explains.
-var deployments = []struct {
+// A deploymentRow is an ordinary use of a release. It fails if it loses, repeats or reorders more than its fault explains.
+type deploymentRow struct {
 	name     string
 	run      func(deployment)
 	brokenIn string // an old release that is known to fail
-}{
+}
+
+var deployments = []deploymentRow{
 	{"policy of a router", routerPolicy, ""},
 	{"policy of a mesh", meshPolicy, ""},
 	{"own user-id at an edge site", userIDAtEdgeSite, "0.4"},
@@ -33,6 +35,10 @@ var deployments = []struct {
 	{"TLS clients under a memory limit", manyTLSClients, "0.4"},
 	{"reply across an outage", replyAcrossOutage, "0.4"},
 	{"broker restart", brokerRestart, ""},
+}
+
+// nearbyDeployments need a round trip below 5 ms between routers, which the load of the other tests would spoil.
+var nearbyDeployments = []deploymentRow{
 	{"slow worker behind a router that restarts", slowWorkerBehind((*harness.Binary).Stop), "0.5"},
 	{"slow worker behind a router that crashes", slowWorkerBehind((*harness.Binary).Kill), "0.5"},
 	{"slow worker at a router that crashes", slowWorkerLosesItsRouter, "0.5"},
@@ -40,7 +46,6 @@ var deployments = []struct {
 
 // The binary under test must serve every deployment. So must the releases, which shows that a row describes what has worked.
 func TestDeployments(t *testing.T) {
-	t.Parallel()
 	versions := []version{{name: "current", binary: harness.Path(t)}}
 	if path := os.Getenv("SLUICE_OLD_BIN"); path != "" {
 		versions = append(versions, version{name: "old", binary: path})
@@ -51,12 +56,18 @@ func TestDeployments(t *testing.T) {
 			}
 		}
 	}
+	runDeployments(t, versions, nearbyDeployments)
+	t.Parallel()
+	runDeployments(t, versions, deployments)
+}
+
+func runDeployments(t *testing.T, versions []version, table []deploymentRow) {
 	// The rows mostly wait, and t.Parallel would run only one for each core.
 	var rows sync.WaitGroup
 	defer rows.Wait()
 	for _, v := range versions {
 		number := v.run(t, scratch, "version")
-		for _, row := range deployments {
+		for _, row := range table {
 			rows.Go(func() {
 				t.Run(row.name+"/"+v.name, func(t *testing.T) {
 					if v.name != "current" && strings.HasPrefix(number, "sluice "+row.brokenIn+".") {

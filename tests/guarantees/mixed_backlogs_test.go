@@ -17,6 +17,7 @@ func (m *mixed) jobsStayWithTheirSender() {
 		return
 	}
 	address, stayed := fmt.Sprint(tasks, "/waiting", len(m.probes)), true
+	p.queue = address
 	w, client := p.receive(p.sites[1], address, 0), p.connect(p.sites[0])
 	p.later(func() {
 		p.send(client, address, n)
@@ -41,6 +42,7 @@ func (m *mixed) workerReattaches() {
 		return
 	}
 	address, gap := fmt.Sprint(tasks, "/reattached", len(m.probes)), m.upTo(2*m.rtt+2*tick)
+	p.queue = address
 	client, workers := p.connect(p.sites[0]), p.connect(p.sites[1])
 	w := p.receiveOn(workers, address, 0)
 	p.later(func() {

@@ -23,6 +23,7 @@ type probe struct {
 	conns     []*conn
 	period
 	failure string
+	queue   string // a work queue whose jobs outlast the probe
 }
 
 // startProbe draws so many routers. It returns nil if none is running.
@@ -113,6 +114,9 @@ func (m *mixed) checkProbes() {
 		m.await(3*timeout, p.String(), func() bool { return !p.end.IsZero() })
 		if p.failure != "" && !m.disruptedBetween(p.begin, p.end, p.routers()...) {
 			m.violation(p.rule, "%v: %s", p, p.failure)
+		}
+		if p.queue != "" { // its worker may have gone with its router
+			p.receive(site{router: m.live[0]}, p.queue, 100)
 		}
 	}
 }

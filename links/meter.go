@@ -26,6 +26,8 @@ type Window struct {
 	Reclaim bool
 	// Drain asks the peer to use the credit now, or give it up.
 	Drain bool
+	// Yield asks the interior router to give the active role to a standby, if there is one.
+	Yield bool
 }
 
 // An Offer is the state of a metered link.
@@ -40,6 +42,7 @@ type Offer struct {
 	Drained   bool  // the peer has given up its credit since the last offer, and all before that has been forwarded
 	Role      Role  // that the peer has given this end
 	RTT       int64 // nanoseconds; 0 if unknown
+	Stopping  bool  // the peer shuts down, and another receiver may be active once the link has ended
 }
 
 const (
@@ -63,6 +66,7 @@ type metered struct {
 	probing  bool
 	drained  bool // see Offer
 	bursts   bool // flows include burstCredit
+	yields   bool // the next flow has propYield
 
 	deferAll bool                    // one of deferred is unsettled, and its settlement must not overtake it
 	deferred []transport.Disposition // until a drain has been answered
@@ -86,8 +90,12 @@ func (r *Receiver) burstCredit() int64 {
 	return 0
 }
 
-// sending has a flow that raises the limit ask for an echo from time to time.
+// sending has a flow that raises the limit ask for an echo from time to time, and adds a pending yield.
 func (m *metered) sending(f *frames.Flow) {
+	if m.yields {
+		m.yields = false
+		addFlowFlag(f, propYield)
+	}
 	limit, now := f.DeliveryCount+amqp.SequenceNo(f.LinkCredit), clock.Now()
 	if m.granted.Less(limit) && !m.probing && now-m.probedAt >= probeInterval {
 		m.probe, m.probedAt, m.probing = limit, now, true
@@ -128,7 +136,7 @@ func (r *Receiver) grantMetered() WaitReason {
 		arriving += int(r.queued)
 	}
 	offer := Offer{Credit: int(r.Credit()) + arriving, Priority: m.report.Priority, Shared: m.report.Shared, Stored: m.report.Stored, Paused: paused, RTT: m.rtt}
-	offer.Role, offer.Repeats = m.report.role, m.report.Repeats
+	offer.Role, offer.Stopping, offer.Repeats = m.report.role, m.report.stopping, m.report.Repeats
 	if !paused {
 		offer.Available = int(max(m.report.Until.Sub(r.credit.DeliveryCount), 0))
 	}
@@ -136,6 +144,10 @@ func (r *Receiver) grantMetered() WaitReason {
 		offer.Drained, m.drained = true, false
 	}
 	w := m.Window(offer)
+	if w.Yield {
+		m.yields = true
+		r.ep.WantFlow()
+	}
 	m.bursts = r.peer.MeshCredit && w.Exact && !offer.Shared && !offer.Stored && r.Conn().RTT() >= buffers.LongRTT
 	if r.stop != mayGoOn {
 		return waitStopped

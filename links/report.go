@@ -28,7 +28,8 @@ type Report struct {
 // A peerReport is one that has been received.
 type peerReport struct {
 	Report
-	role Role // of the receiving end
+	role     Role // of the receiving end
+	stopping bool // see Offer
 }
 
 // Keys in the properties of a flow.
@@ -99,6 +100,8 @@ func decodeProperties(f *frames.Flow) (p peerReport, burst uint32) {
 			p.Repeats, err = body.Bool()
 		case propActive:
 			p.role, err = decodeRole(&body)
+		case propStopping:
+			p.stopping, err = body.Bool()
 		case propBurst:
 			burst, err = body.Uint()
 		default:

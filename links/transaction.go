@@ -1,6 +1,8 @@
 package links
 
 import (
+	"time"
+
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
@@ -22,6 +24,20 @@ type Transactions interface {
 	Retire(s *Sender, p *transport.Disposition, held HeldCopy) bool
 	// Fail fails the transaction that a state names.
 	Fail(state messaging.DeliveryState, reason string)
+}
+
+// A jobHolder is Transactions that knows from which links its jobs are.
+type jobHolder interface {
+	// HoldsJob reports whether a transaction that the client has not discharged took a job of s before limit.
+	HoldsJob(s *Sender, limit int64) bool
+	// RecallJobs fails the transactions that have jobs of s, unless the client has discharged them.
+	RecallJobs(s *Sender)
+}
+
+// UncommittedSince reports whether the receiver has had a job in a transaction since before limit, by clock.Now.
+func (s *Sender) UncommittedSince(limit int64) bool {
+	t, ok := s.peer.Transactions.(jobHolder)
+	return ok && t.HoldsJob(s, limit)
 }
 
 // holdTransactional passes a frame of a transaction on. It never waits in stage one, so the discharge cannot overtake it.
@@ -62,6 +78,14 @@ type HeldCopy struct {
 	id      amqp.DeliveryNumber
 	n       int
 	settled bool // by the receiver
+}
+
+// JobTimeout is the unsettled timeout of the messages' work queue; 0 if it has none, or if they are no jobs.
+func (h HeldCopy) JobTimeout() time.Duration {
+	if queue, ok := h.c.outlet.to.(interface{ UnsettledTimeout() int64 }); ok && h.c.d.job != notJob {
+		return time.Duration(queue.UnsettledTimeout())
+	}
+	return 0
 }
 
 // Settle applies the outcome, as if the receiver gave it now.

@@ -31,6 +31,8 @@ func (r *Router) joinMesh(p *live.Options) error {
 		return nil
 	}
 	p.Shared.Inside = p.Exchange.Inside
+	// Unlike readiness, this also waits for routers that connect to this one.
+	joining := func() bool { return r.meshed && time.Since(r.state.Started) <= joinPatience && r.state.Joining() != "" }
 	n, err := network.New(network.Config{
 		Exchange: p.Exchange,
 		Routes:   p.Shared.Routes,
@@ -52,6 +54,7 @@ func (r *Router) joinMesh(p *live.Options) error {
 		Itself:    r.refuseItself,
 		Log:       p.Logs.Logger(logging.RouterHello),
 		Ending:    func() bool { return !r.Ready() },
+		Joining:   joining,
 		Throttle:  func(kind string) zerolog.Sampler { return p.Logs.Throttle(logging.RouterHello, kind) },
 	})
 	if err != nil {

@@ -30,7 +30,12 @@ type ActiveSet struct {
 	mu   lock.Mutex[ActiveSet]
 	list []*Address
 	size atomic.Int32 // len(list), so that a sweep skips an empty set without its lock
+
+	stopping atomic.Bool // see control.Stop
 }
+
+// isStopping reports whether the router shuts down. S may be nil.
+func (s *ActiveSet) isStopping() bool { return s != nil && s.stopping.Load() }
 
 // All calls f for each address, under no lock.
 func (s *ActiveSet) All(f func(*Address)) {

@@ -89,7 +89,7 @@ func (s *Destination) Leave(by *transport.Conn) {
 	case a.replies != nil && a.dests.only(s) && a.hasCreator():
 		a.addVacancy(by)
 	}
-	a.removeCandidateLocked(s, by)
+	a.candidacy().remove(a, s, by)
 	a.remove(s)
 	a.unlock(by)
 }

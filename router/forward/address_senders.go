@@ -45,7 +45,7 @@ func (a *Address) Leave(r *links.Receiver) {
 	if a.senders.leave(r) {
 		a.dests.sides.leave(r)
 		a.follow(r, -1)
-		a.hearRoleLocked(r, links.RoleNone)
+		a.candidacy().hearRole(a, r, links.Offer{})
 		a.waits.fanOut.forget(r)
 		if a.remote.removeSource(r) && (a.waits.count > 0 || a.remote.supplies()) {
 			a.match(nil)

@@ -27,7 +27,7 @@ func (s *Destination) Drain(deliveryCount amqp.SequenceNo) (done bool) {
 	a, by := s.address, s.Link().Conn()
 	a.mu.Lock()
 	defer a.unlock(by)
-	if a.drainAwaitsElectionLocked(s) {
+	if a.candidacy().delaysDrain(a, s) {
 		return false
 	}
 	if a.candidacy() != nil && !a.dests.has(s) && s.bound == deliveryCount { // a standby

@@ -1,9 +1,12 @@
 package forward
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"time"
 
+	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/internal/forwarding/election"
@@ -17,19 +20,36 @@ type board = interface {
 	RTT() int64
 }
 
-// A candidacy has the receivers of an address with singleActive. The oldest is a destination while this router leads
-// (package election). The others are standbys, of which forwarding and credit know nothing.
+// A candidacy has the receivers of an address with singleActive. The first is a destination while this router leads
+// (package election). The others are standbys, of which forwarding and credit know nothing. It is guarded by the lock
+// of the address.
 type candidacy struct {
-	receivers []*Destination // the oldest first; never empty
+	receivers []candidate // in the order of succession; never empty
 	leads     bool
 	settledAt int64
 	drain     *links.Sender // whose drain waits for the election
+	stall     stall
 
 	board board // nil except at an interior router
 	rank  int64
 
-	role      links.Role // of an edge router
-	roleSince int64
+	// Of an edge router.
+	role        links.Role
+	roleSince   int64
+	uplinkStops bool // see links.Offer.Stopping
+}
+
+type candidate struct {
+	*Destination
+	hasStalled bool            // at any time
+	stallLimit amqp.SequenceNo // where its credit ended then
+}
+
+// A stall lasts from a timeout of the active receiver until that settles a message or loses its role.
+type stall struct {
+	since    int64  // 0 for none
+	done     uint32 // Outlet.Done after the last timeout
+	yieldDue bool   // see links.Window.Yield
 }
 
 // candidacy may be nil. It is called under the lock of the address.
@@ -49,7 +69,7 @@ func (a *Address) receiversLocked(yield func(*Destination) bool) {
 	}
 	if c := a.candidacy(); c != nil {
 		for _, s := range c.receivers {
-			if !a.dests.has(s) && !yield(s) {
+			if !a.dests.has(s.Destination) && !yield(s.Destination) {
 				return
 			}
 		}
@@ -57,45 +77,51 @@ func (a *Address) receiversLocked(yield func(*Destination) bool) {
 }
 
 func (a *Address) addCandidateLocked(s *Destination, by *transport.Conn) {
-	if a.candidacy() == nil {
-		a.beginCandidacyLocked(now(by))
+	w := a.ensureWorkersLocked()
+	if w.candidacy == nil {
+		w.candidacy = new(candidacy)
+		w.candidacy.begin(a, now(by))
 	}
-	c := a.candidacy()
-	c.receivers = append(c.receivers, s)
+	c := w.candidacy
+	c.receivers = append(c.receivers, candidate{Destination: s})
 	s.Link().SetRole(links.RoleStandby, by)
-	a.electLocked(by)
+	c.elect(a, by)
 }
 
-// removeCandidateLocked is called before s is removed, so that other routers see no gap if its successor is here.
-func (a *Address) removeCandidateLocked(s *Destination, by *transport.Conn) {
-	c := a.candidacy()
+// remove is called before s leaves the destinations, so that other routers see no gap if its successor is here. C may be nil.
+func (c *candidacy) remove(a *Address, s *Destination, by *transport.Conn) {
 	if c == nil {
 		return
 	}
-	c.receivers = slices.DeleteFunc(c.receivers, func(o *Destination) bool { return o == s })
-	if len(c.receivers) == 0 {
-		a.endCandidacyLocked()
+	if c.isActive(s.Link()) {
+		c.stall = stall{}
 	}
-	a.electLocked(by)
+	c.receivers = slices.DeleteFunc(c.receivers, func(o candidate) bool { return o.Destination == s })
+	if len(c.receivers) == 0 {
+		c.end(a)
+	} else {
+		c.elect(a, by)
+	}
 }
 
-func (a *Address) beginCandidacyLocked(now int64) {
-	c := &candidacy{roleSince: now}
-	a.ensureWorkersLocked().candidacy = c
+func (c *candidacy) begin(a *Address, now int64) {
+	c.roleSince = now
 	switch set := a.hooks.Active; {
 	case a.hooks.Beyond != nil:
-		c.settledAt = now + int64(election.Settling) + 2*min(a.hooks.Beyond.RTT(), maxRTT)
+		c.settledAt = now + settlingTime(a.hooks.Beyond.RTT())
 		control{a}.announce(true) // for the link that is the candidate at the interior router
 		a.senders.tell(nil)       // that link repeats its role if it is there already
 	case set != nil && set.Board != nil:
-		c.settledAt = now + int64(election.Settling) + 2*min(set.Board.RTT(), maxRTT)
+		c.settledAt = now + settlingTime(set.Board.RTT())
 		c.board, c.rank = set.Board, set.Board.Enter(a.Key, now)
 	}
 }
 
-func (a *Address) endCandidacyLocked() {
-	a.candidacy().resumeDrain()
-	if c := a.candidacy(); c.board != nil {
+func settlingTime(rtt int64) int64 { return int64(election.Settling) + 2*min(rtt, maxRTT) }
+
+func (c *candidacy) end(a *Address) {
+	c.resumeDrain()
+	if c.board != nil {
 		c.board.Leave(a.Key, c.rank)
 	} else if a.hooks.Beyond != nil {
 		control{a}.announce(false)
@@ -103,42 +129,134 @@ func (a *Address) endCandidacyLocked() {
 	a.workers.candidacy = nil
 }
 
-// hearRoleLocked takes the role that the peer of r gives this router.
-func (a *Address) hearRoleLocked(r *links.Receiver, role links.Role) {
-	if c := a.candidacy(); c != nil && r.Peer().ByNeed && c.role != role {
-		c.role, c.roleSince = role, now(nil)
-		a.wakeLocked(c.roleSince)
-	}
+// isActive reports whether l leads to the active receiver. C may be nil.
+func (c *candidacy) isActive(l *links.Sender) bool {
+	return c != nil && c.leads && c.receivers[0].Link() == l
 }
 
-// electLocked makes the oldest receiver active or a standby, and reports whether that is a change.
-func (a *Address) electLocked(by *transport.Conn) (changed bool) {
-	c := a.candidacy()
+// hasRival reports whether another interior router has a candidacy.
+func (c *candidacy) hasRival(key string) bool {
+	return c.board != nil && len(c.board.Older(key, math.MaxInt64)) > 0
+}
+
+// hearRole takes the role that the peer of r gives this edge router, and returns links.Window.Yield. C may be nil.
+func (c *candidacy) hearRole(a *Address, r *links.Receiver, o links.Offer) (yield bool) {
+	if c == nil || !r.Peer().ByNeed {
+		return false
+	}
+	if o.Role != links.RoleNone {
+		c.uplinkStops = o.Stopping
+	}
+	if c.role != o.Role {
+		c.role, c.roleSince = o.Role, now(nil)
+		a.wakeLocked(c.roleSince)
+	}
+	yield, c.stall.yieldDue = c.stall.yieldDue, false
+	return yield
+}
+
+// elect makes the first receiver active or a standby, and reports whether that is a change. C may be nil.
+func (c *candidacy) elect(a *Address, by *transport.Conn) (changed bool) {
 	if c == nil {
 		return false
+	}
+	if a.hooks.Active.isStopping() && (len(c.receivers) > 1 || c.hasRival(a.Key)) {
+		for _, s := range c.receivers {
+			s.Link().AnnounceStop(by)
+		}
 	}
 	at := now(nil)
 	if at < c.settledAt {
 		a.wakeLocked(c.settledAt)
 	}
-	c.leads = election.Leads(a.electionViewLocked(c, at))
-	switch first := c.receivers[0]; {
+	c.leads = election.Leads(c.view(a, at))
+	switch first := c.receivers[0].Destination; {
 	case c.leads == a.dests.has(first):
 		return false
 	case c.leads:
 		first.Link().SetRole(links.RoleActive, by)
 		a.add(first, by)
 	default:
-		first.Link().SetRole(links.RoleStandby, by)
-		a.remove(first)
+		c.demote(a, by)
 	}
 	return true
 }
 
-func (a *Address) electionViewLocked(c *candidacy, now int64) election.View {
+// demote makes the active receiver a standby. One that has stalled loses its jobs, and goes to the end of the line.
+func (c *candidacy) demote(a *Address, by *transport.Conn) {
+	first := c.receivers[0]
+	first.Link().SetRole(links.RoleStandby, by)
+	if c.stall.since != 0 {
+		first.Link().Recall(by)
+		c.receivers, c.stall = append(slices.Delete(c.receivers, 0, 1), first), stall{}
+	}
+	if c.leads {
+		c.elect(a, by) // first, so that other routers see no gap
+	}
+	a.remove(first.Destination)
+}
+
+// noteStall is called when the active receiver has exceeded the timeout.
+func (c *candidacy) noteStall(now int64) {
+	first := &c.receivers[0]
+	first.hasStalled, first.stallLimit = true, first.limit
+	c.stall.since, c.stall.done = cmp.Or(c.stall.since, now), first.Done()
+}
+
+// reviewStall is called once a sweep, unless the active receiver is an edge router.
+func (c *candidacy) reviewStall(a *Address, timedOut bool, by *transport.Conn) {
+	first := c.receivers[0]
+	// One that has got the role back, and still gives no credit, would never time out again.
+	noNewCredit := first.hasStalled && first.limit == first.stallLimit && first.credit() <= 0
+	switch {
+	case timedOut, noNewCredit && first.Cleared():
+		c.noteStall(now(by))
+	case c.stall.done != first.Done():
+		c.stall = stall{}
+	}
+	if c.stall.since != 0 {
+		c.replaceStalled(a, by)
+	}
+}
+
+// Yield is called by the link to an edge router whose active receiver has stalled.
+func (s addressed) Yield(by *transport.Conn) {
+	a := s.address
+	a.mu.Lock()
+	defer a.unlock(by)
+	if c := a.candidacy(); c.isActive(s.Link()) {
+		c.noteStall(now(by))
+		c.replaceStalled(a, by)
+		c.stall = stall{} // the edge router repeats it
+	}
+}
+
+// replaceStalled passes the role on if there is a standby. One at this router goes first, unless it has stalled too.
+func (c *candidacy) replaceStalled(a *Address, by *transport.Conn) {
+	hasStandby := len(c.receivers) > 1
+	switch {
+	case hasStandby && !c.receivers[1].hasStalled:
+	case c.hasRival(a.Key):
+		c.board.Leave(a.Key, c.rank)
+		c.begin(a, now(by))
+		c.leads = false
+	case a.hooks.Beyond != nil && c.role == links.RoleActive: // only the interior router knows whether there is one elsewhere
+		unanswered := now(by)-c.stall.since > settlingTime(a.hooks.Beyond.RTT())
+		if !hasStandby || !unanswered {
+			c.stall.yieldDue = true
+			a.senders.tell(by)
+			return
+		}
+	case !hasStandby:
+		return
+	}
+	c.demote(a, by)
+}
+
+func (c *candidacy) view(a *Address, now int64) election.View {
 	v := election.View{
 		Leads: c.leads, Settled: now >= c.settledAt, Elsewhere: len(a.dests.routers) > 0,
-		Edge: a.hooks.Beyond != nil, Role: c.role, RoleFor: time.Duration(now - c.roleSince),
+		Edge: a.hooks.Beyond != nil, Role: c.role, RoleFor: time.Duration(now - c.roleSince), UplinkStops: c.uplinkStops,
 	}
 	if c.board == nil {
 		return v
@@ -150,11 +268,10 @@ func (a *Address) electionViewLocked(c *candidacy, now int64) election.View {
 	return v
 }
 
-// drainAwaitsElectionLocked reports whether s may be about to get messages. A polling consumer would otherwise always have
-// left before it is active, or before other routers have heard of that.
-func (a *Address) drainAwaitsElectionLocked(s *Destination) bool {
-	c := a.candidacy()
-	if c == nil || c.receivers[0] != s || s.credit() <= 0 {
+// delaysDrain reports whether s may be about to get messages. A polling consumer would otherwise always have
+// left before it is active, or before other routers have heard of that. C may be nil.
+func (c *candidacy) delaysDrain(a *Address, s *Destination) bool {
+	if c == nil || c.receivers[0].Destination != s || s.credit() <= 0 {
 		return false
 	}
 	known := c.settledAt + int64(election.Settling)
@@ -196,6 +313,6 @@ func (a *Address) setSingleActiveLocked(on bool) {
 		}
 	}
 	if !on && a.candidacy() != nil {
-		a.endCandidacyLocked()
+		a.candidacy().end(a)
 	}
 }

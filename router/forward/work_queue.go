@@ -173,7 +173,7 @@ func (a *Address) reviewWorkersLocked(now int64) {
 	if now >= w.wake {
 		w.wake = 0
 	}
-	elected := a.electLocked(nil)
+	elected := w.candidacy.elect(a, nil)
 	if a.reviewHandoverLocked(now) || elected {
 		a.rematch(nil)
 	}

@@ -172,6 +172,7 @@ func (p *plan) options(id string) bubble.Options {
 		o.Addresses = append(o.Addresses, a)
 	}
 	rule(failFast, func(a *config.Address) { a.WithoutReceiver = "release" })
+	rule(stallingPrefix, func(a *config.Address) { a.SingleActive, a.UnsettledTimeout = true, mixedUnsettledTimeout })
 	rule("near", func(a *config.Address) { a.Distribution = config.Closest })
 	rule("again", func(a *config.Address) { a.Redeliver = true })
 	rule("alarms", func(a *config.Address) { a.Distribution, a.Fallback = config.Multicast, true })

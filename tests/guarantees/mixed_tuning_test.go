@@ -70,7 +70,7 @@ func (s settings) apply(rules []config.Address) {
 		a.WaitingHighCount, a.WaitingLowCount = s.high.count, s.high.count/2
 		a.WaitingHighBytes, a.WaitingLowBytes = s.high.bytes, s.high.bytes/2
 		a.MulticastPatience, a.StallTimeout = s.patience, s.stallTimeout
-		if !a.Waypoint { // the broker would deliver the message again
+		if !a.Waypoint && a.Prefix != stallingPrefix { // a broker would deliver the message again
 			a.UnsettledTimeout = s.unsettledTimeout
 		}
 	}

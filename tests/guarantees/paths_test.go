@@ -1,6 +1,7 @@
 package guarantees
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -108,6 +109,17 @@ func (p path) options() bubble.Options {
 	return o
 }
 
+// asHub removes the listener for interior routers.
+func asHub(o *bubble.Options) {
+	configure := o.Configure
+	o.Configure = func(c *config.Config) {
+		if configure != nil {
+			configure(c)
+		}
+		c.Listeners = slices.DeleteFunc(c.Listeners, func(l config.Listener) bool { return l.Role == config.RoleInterRouter })
+	}
+}
+
 // startRouters builds the path. The cell's RTT is that from end to end, divided evenly
 // among the hops. With one router it applies to the senders at the near end.
 func (r *run) startRouters() {
@@ -118,6 +130,9 @@ func (r *run) startRouters() {
 		return
 	}
 	isEdge := func(i int) bool { return strings.HasPrefix(ids[i], "E") }
+	if interiors := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return id[0] == 'E' }); len(interiors) == 1 {
+		asHub(&o)
+	}
 	mesh := bubble.NewMesh(r.T, o)
 	mesh.SetLink(&bubble.Link{RTT: r.rtt / time.Duration(len(ids)-1), Bandwidth: r.path.bandwidth})
 	for i, id := range ids {

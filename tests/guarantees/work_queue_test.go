@@ -143,11 +143,7 @@ func timedOutJobIsRetried(f *fixture) {
 	job := f.send(f.newSender(), 1, 100, traits{})
 	other := f.worker(f.near, f.source, 10, 0)
 	f.sleep(jobTimeout + 4*sweepInterval)
-	if f.source == serial {
-		f.wantReceived(f.slow.worker, job, job)
-		f.wantReceived(other)
-		return
-	}
+	f.wantReceived(f.slow.worker, job)
 	f.wantReceived(other, job)
 	f.wantOutcomes(job, messaging.StateAccepted)
 }

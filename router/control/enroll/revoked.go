@@ -22,3 +22,9 @@ func (m *Member) Joined() (names []string) {
 	}
 	return names
 }
+
+// IsOnlyInterior reports whether no other interior router belongs to the mesh, by the CRL in force.
+func (m *Member) IsOnlyInterior() bool {
+	l, _ := m.current()
+	return !slices.ContainsFunc(l.sites, func(s Site) bool { return s.State == joined && s.Role == Interior && s.Name != m.name() })
+}

@@ -15,7 +15,7 @@ type Lost struct {
 
 // lose remembers a router whose path has gone, unless it has said that it would end.
 func (e *Engine) lose(r *router) {
-	if r.hasLS && len(r.ls.peers) == 0 {
+	if r.isLeaving() {
 		return
 	}
 	e.find(r.id)
@@ -34,3 +34,11 @@ func (e *Engine) find(id string) {
 
 // Lost returns the routers that are lost, in the order in which they went. The slice does not change.
 func (e *Engine) Lost() []Lost { return e.lost }
+
+func (r *router) isLeaving() bool { return r.hasLS && len(r.ls.peers) == 0 }
+
+// BehindShutdown reports whether the addresses of a router are hidden because another one has left in good order.
+func (e *Engine) BehindShutdown(id string) bool {
+	r := e.routers[id]
+	return r != nil && r.behindShutdown && !r.mobile.exposed
+}

@@ -27,6 +27,7 @@ func (e *Engine) findPaths() {
 	p.tree.calculate(&p.graph, p.self)
 	ways, radius := p.tree.paths()
 	p.radius = radius
+	shutdown := slices.ContainsFunc(e.sorted, func(r *router) bool { return r.reachable && r.isLeaving() })
 	for _, r := range slices.Clone(e.sorted) {
 		i, _ := slices.BinarySearch(p.graph.ids, r.id)
 		w := ways[i]
@@ -43,6 +44,7 @@ func (e *Engine) findPaths() {
 			// Not a destination from now on, but what it has told is kept: the path may come back.
 			e.hide(r)
 			e.lose(r)
+			r.behindShutdown = shutdown && !r.isLeaving()
 			r.probeAt = time.Time{}
 		}
 	}

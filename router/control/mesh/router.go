@@ -42,6 +42,8 @@ type router struct {
 
 	advertised *Message // the RA that was believed last, if it was one to all
 	floods     floodMemory
+
+	behindShutdown bool // when its path was last lost; see Engine.BehindShutdown
 }
 
 // A request is a question that is repeated until it is answered.

@@ -52,6 +52,7 @@ func (n *Network) act(now time.Time) {
 		case mesh.RemoteRemove:
 			n.cfg.Routes.Learn(o.Key, o.Router, false)
 			n.removeSummary(o)
+			n.holdCandidacy(o, now)
 			n.learnCandidacy(o.Key, o.Router, false)
 			if o.Key == announcement+o.Router {
 				n.speaks(o.Router, false)
@@ -65,6 +66,7 @@ func (n *Network) act(now time.Time) {
 			n.remove(o.Key, o.Router)
 		}
 	}
+	n.releaseCandidacies(now)
 	n.compileWaitingSummaries()
 	n.summaries.charges.update(n.summaries.pool.Bytes(), n.holderOf)
 	for _, o := range told {

@@ -51,6 +51,8 @@ type Config struct {
 	// Ending tells whether this router is shutting down, so that nobody misses its
 	// neighbours; nil for never.
 	Ending func() bool
+	// Joining tells whether this router has just started, and still expects to find a mesh; nil for never. It takes no lock.
+	Joining func() bool
 	// Throttle bounds the lines of one kind; nil for no bound.
 	Throttle func(kind string) zerolog.Sampler
 }
@@ -77,6 +79,8 @@ type Network struct {
 	inbox []news
 	near  map[string]nearness // of addresses by key
 	woken []wokenAddress
+
+	candidacies map[string]int // how often each key is announced: as this router's own, and as held
 
 	inquiries inquiries // taken together with near, so that they come behind it
 
@@ -105,6 +109,8 @@ type Network struct {
 		routes *mesh.Routes
 		at     time.Time
 	}
+	heldCandidacies map[string]heldCandidacy // by key
+
 	dormant       dormancy
 	memory        messageMemory
 	summaries     summaries
@@ -179,6 +185,9 @@ func New(c Config) (*Network, error) {
 		dirty:    make(map[string]struct{}),
 		warned:   make(map[string]struct{}),
 
+		candidacies:     make(map[string]int),
+		heldCandidacies: make(map[string]heldCandidacy),
+
 		dormant:       dormancy{routes: map[string]*route{}},
 		summaries:     newSummaries(),
 		confirmations: confirmations{routers: map[string]struct{}{}, open: map[int64][]func(){}},
@@ -190,6 +199,7 @@ func New(c Config) (*Network, error) {
 	c.Table.Changes().OnReplace(n.replaced)
 	c.Routes.Announce = n.routed
 	n.board.Self, n.board.Announce, n.board.LongestRTT = c.Engine.ID, n.announceCandidacy, n.longestRTT
+	n.board.Joining = c.Joining
 	c.Table.Configure(func(s *forward.ActiveSet) { s.Board = &n.board })
 	return n, nil
 }
@@ -300,7 +310,11 @@ func (n *Network) Run(ctx context.Context) {
 		n.take(now)
 		n.engine.Tick(now)
 		n.act(now)
-		if wait := time.Until(n.engine.Next()); wait > 0 {
+		wait := time.Until(n.engine.Next())
+		if len(n.heldCandidacies) > 0 {
+			wait = min(wait, time.Second)
+		}
+		if wait > 0 {
 			timer.Reset(wait)
 		} else {
 			timer.Reset(time.Millisecond)

@@ -174,3 +174,22 @@ func (s *Server) sites() (names []string) {
 	}
 	return names
 }
+
+// MayHaveNeighbours reports whether a listener or connector could lead to another interior router.
+func (s *Server) MayHaveNeighbours() bool {
+	leadsToOne := func(role config.Role, p *tlsprofile.Profile) bool {
+		m := s.member(p)
+		return role == config.RoleInterRouter && (m == nil || !m.IsOnlyInterior())
+	}
+	for _, e := range s.Store.Listeners.All() {
+		if l := e.Live.(*listener); leadsToOne(l.cfg.Role, l.profile) {
+			return true
+		}
+	}
+	for _, e := range s.Store.Connectors.All() {
+		if c := e.Live.(*connector); leadsToOne(c.cfg.Role, c.profile) {
+			return true
+		}
+	}
+	return false
+}

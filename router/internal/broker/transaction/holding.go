@@ -27,6 +27,9 @@ type holding struct {
 	byTarget map[target]*outbox
 	outcomes []heldOutcome
 
+	jobs    map[*links.Sender]int64 // when the first job of each link came, at queues with a timeout
+	timeout time.Duration           // for collecting: that of the listener, or a longer one of those queues
+
 	required        map[target]Receivers // receivers.go
 	awaitsReceivers bool                 // the discharge does
 
@@ -71,7 +74,7 @@ func (p *Plain) hold(x *Transaction, conn *transport.Conn) *holding {
 	if x.holding.open() {
 		return x.holding
 	}
-	h := &holding{plain: p, x: x, conn: conn}
+	h := &holding{plain: p, x: x, conn: conn, timeout: p.limits.Timeout}
 	h.progressed()
 	h.timer.Set(conn, p.limits.Timeout, h.tick)
 	x.holding, x.work = h, append(x.work, h)
@@ -141,9 +144,33 @@ func (h *holding) send(link links.Info, m *message) {
 }
 
 // retire holds an outcome, which is borrowed.
-func (h *holding) retire(c links.HeldCopy, outcome messaging.DeliveryState) {
+func (h *holding) retire(s *links.Sender, c links.HeldCopy, outcome messaging.DeliveryState) {
+	if _, has := h.jobs[s]; !has {
+		h.noteJob(s, c.JobTimeout())
+	}
 	h.outcomes = append(h.outcomes, heldOutcome{c, outcome.Clone()})
 	h.grow(outcomeCost + int64(len(outcome.Raw)))
+}
+
+func (h *holding) noteJob(s *links.Sender, timeout time.Duration) {
+	if timeout == 0 {
+		return
+	}
+	if h.jobs == nil {
+		h.jobs = make(map[*links.Sender]int64)
+	}
+	h.jobs[s] = h.conn.Now
+	if timeout > h.timeout {
+		h.timeout, h.deadline = timeout, h.conn.Now+int64(timeout)
+	}
+}
+
+// firstJob returns when the first job of s came, unless the client has discharged the transaction. H may be nil.
+func (h *holding) firstJob(s *links.Sender) (at int64, has bool) {
+	if h != nil && h.x.state <= failed {
+		at, has = h.jobs[s]
+	}
+	return at, has
 }
 
 // Prepare implements Work.
@@ -304,7 +331,9 @@ func (h *holding) tick() {
 		h.timer.Set(h.conn, min(left, h.retry()), h.tick)
 		h.wake()
 	case left > 0:
-		h.timer.Set(h.conn, left, h.tick)
+		h.timer.Set(h.conn, min(left, timeout), h.tick) // Prepare may bring the deadline forward
+	case h.phase == collecting && h.timeout > timeout:
+		h.fail(fmt.Sprintf("it was not committed within %v of its first job; commit sooner, or raise unsettledTimeoutSeconds of the address", h.timeout))
 	case h.phase == collecting:
 		h.fail(fmt.Sprintf("it was not committed within %v of its first message; commit sooner, or raise transactionTimeoutSeconds of the listener", timeout))
 	case h.phase == prepared:

@@ -291,8 +291,27 @@ func (p *Plain) Retire(s *links.Sender, d *transport.Disposition, c links.HeldCo
 	}
 	// A transaction that has failed holds outcomes too. The client would otherwise get the same message again and again, before
 	// it learns of the failure.
-	p.hold(x, s.Conn()).retire(c, outcome)
+	p.hold(x, s.Conn()).retire(s, c, outcome)
 	return true
+}
+
+// HoldsJob is for links.Sender.UncommittedSince. A transaction that has timed out still counts.
+func (p *Plain) HoldsJob(s *links.Sender, limit int64) bool {
+	for _, x := range p.table.open {
+		if since, has := x.holding.firstJob(s); has && since <= limit {
+			return true
+		}
+	}
+	return false
+}
+
+// RecallJobs is for links.Sender.Recall.
+func (p *Plain) RecallJobs(s *links.Sender) {
+	for _, x := range p.table.open {
+		if _, has := x.holding.firstJob(s); has {
+			x.holding.fail("its receiver exceeded unsettledTimeoutSeconds of the address, and a standby has taken over")
+		}
+	}
 }
 
 var deliveryFailed = messaging.Modified(true, false, nil)

@@ -16,6 +16,8 @@ type Board struct {
 	// Announce begins or ends the announcement of a key. It is called under the lock of an address.
 	Announce   func(key string, on bool)
 	LongestRTT func() int64 // see RTT
+	// Joining, if not nil, reports whether the router has just started and cannot know the other candidacies yet.
+	Joining func() bool
 
 	mu     lock.Mutex[Board]
 	others map[string][]candidate // by the key of the address
@@ -26,6 +28,9 @@ type candidate struct {
 	rank   int64
 }
 
+// Unreachable stands for a router that may have a candidacy, and to which there is no path now.
+const Unreachable = ""
+
 // rankBits leaves room to count beyond any rank that is accepted.
 const rankBits = 62
 
@@ -33,21 +38,38 @@ func announcement(address string, rank int64) string {
 	return wire.KeyCandidate + strconv.FormatInt(rank, 10) + "/" + address
 }
 
+// parse undoes announcement. The address is "" for any other key.
+func parse(key string) (address string, rank int64) {
+	rest, is := strings.CutPrefix(key, wire.KeyCandidate)
+	if !is {
+		return "", 0
+	}
+	number, address, _ := strings.Cut(rest, "/")
+	n, err := strconv.ParseUint(number, 10, rankBits)
+	if err != nil {
+		return "", 0
+	}
+	return address, int64(n)
+}
+
+// Knows reports whether key has been learnt as a candidacy of that router.
+func (b *Board) Knows(key, router string) bool {
+	address, rank := parse(key)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Contains(b.others[address], candidate{router, rank})
+}
+
 // Learn notes a key that another router begins or ceases to announce. If that is a candidacy, it returns the key of
 // its address, and otherwise "".
 func (b *Board) Learn(key, router string, on bool) (address string) {
-	rest, is := strings.CutPrefix(key, wire.KeyCandidate)
-	if !is {
-		return ""
-	}
-	number, address, _ := strings.Cut(rest, "/")
-	rank, err := strconv.ParseUint(number, 10, rankBits)
-	if err != nil || address == "" {
+	address, rank := parse(key)
+	if address == "" {
 		return ""
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	c := candidate{router, int64(rank)}
+	c := candidate{router, rank}
 	list := slices.DeleteFunc(b.others[address], func(other candidate) bool { return other == c })
 	if on {
 		list = append(list, c)
@@ -81,6 +103,9 @@ func (b *Board) Leave(address string, rank int64) { b.Announce(announcement(addr
 
 // Older returns the routers whose candidacies go before this router's.
 func (b *Board) Older(address string, rank int64) (routers []string) {
+	if b.Joining != nil && b.Joining() {
+		routers = append(routers, Unreachable)
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, c := range b.others[address] {

@@ -5,5 +5,8 @@
 // receiver at its interior router, which tells it its role.
 //
 // The oldest candidate takes the lead when no other router has it. A leader yields only to an older one that leads too,
-// as after a partition.
+// as after a partition, or when its receiver stalls. It then enters a new candidacy, behind all others.
+//
+// A planned restart is no partition. The router elects nobody until it has rejoined, and those that it has cut off from
+// each other wait for RestartGrace.
 package election

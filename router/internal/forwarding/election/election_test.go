@@ -24,6 +24,11 @@ func TestLeads(t *testing.T) {
 		{Edge: true, Settled: true, Role: links.RoleStandby, RoleFor: isolation}: false,
 		{Edge: true, Leads: true}:                                                true,
 		{Edge: true, Leads: true, Role: links.RoleStandby}:                       false,
+
+		{Edge: true, Leads: true, UplinkStops: true, Role: links.RoleActive}:  true,
+		{Edge: true, Leads: true, UplinkStops: true}:                          false,
+		{Edge: true, Settled: true, UplinkStops: true, RoleFor: isolation}:    false,
+		{Edge: true, Settled: true, UplinkStops: true, RoleFor: RestartGrace}: true,
 	} {
 		if got := Leads(view); got != want {
 			t.Errorf("%+v: got %t", view, got)

@@ -1,0 +1,72 @@
+package e2e
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"sluice/amqp"
+	. "sluice/amqp/amqptest"
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+)
+
+func TestTransactionLastsForItsJob(t *testing.T) {
+	o := localOptions(shortTransactions)
+	o.Addresses = []config.Address{
+		{Prefix: "plain", UnsettledTimeout: time.Minute},
+		{Prefix: "long", WorkQueue: true, UnsettledTimeout: time.Minute},
+		{Prefix: "short", WorkQueue: true, UnsettledTimeout: 10 * time.Second},
+	}
+	for _, c := range []struct {
+		sources []string
+		seconds time.Duration
+		failure string
+	}{
+		{[]string{"long"}, 55, ""},
+		{[]string{"plain", "long", "short"}, 45, ""},
+		{[]string{"short"}, 15, ""},
+		{[]string{"long"}, 61, "unsettledTimeoutSeconds"},
+		{[]string{"plain"}, 21, "transactionTimeoutSeconds"},
+	} {
+		t.Run(fmt.Sprint(c.sources, c.failure), bubbles(func(t *testing.T) {
+			n := localNetwork(t, o)
+			worker, sender := n.client().declare(), n.client()
+			for _, address := range c.sources {
+				in := worker.consumer(address)
+				sender.transfer(sender.producer(address), noState, txnMessage("", 1, 10), false)
+				wantNumbers(t, worker.settleAll(in, inTxn(worker.txn, messaging.Accepted)), 1)
+				defer worker.settleAll(in, messaging.Accepted)
+			}
+			n.pass(c.seconds * time.Second)
+			if err := worker.discharge(false); c.failure != "" {
+				wantTxnError(t, err, amqp.CondTransactionRollback, c.failure)
+			} else if err != nil {
+				t.Fatal(err)
+			}
+		}))
+	}
+}
+
+// Qpid JMS accepts a job in its transaction before the work. This receiver has no other job that could time out.
+func TestTransactedReceiverLosesItsRole(t *testing.T) {
+	for _, timeout := range []time.Duration{5 * time.Second, 30 * time.Second} {
+		t.Run(timeout.String(), bubbles(func(t *testing.T) {
+			o := localOptions(shortTransactions)
+			o.Addresses = []config.Address{{Prefix: "q", SingleActive: true, UnsettledTimeout: timeout}}
+			n := localNetwork(t, o)
+			hung, standby, sender := n.client().declare(), n.client(), n.client()
+			first := hung.receiver("q")
+			hung.Write(Flow(first.handle, 0, 1))
+			second, out := standby.consumer("q"), sender.producer("q")
+			for i := range 3 {
+				sender.transfer(out, noState, txnMessage("", i, 10), false)
+			}
+			wantNumbers(t, hung.settleAll(first, inTxn(hung.txn, messaging.Accepted)), 1)
+			n.pass(timeout + time.Second)
+			wantNumbers(t, standby.settleAll(second, messaging.Accepted), 3)
+			wantTxnError(t, hung.discharge(false), amqp.CondTransactionRollback, "unsettledTimeoutSeconds")
+			n.finish()
+		}))
+	}
+}

@@ -64,10 +64,12 @@ func (c *Copy) saysKept() bool {
 // tellStarted tells the router that keeps a stream that it will not come back.
 func (d *Delivery) tellStarted(by *transport.Conn) { d.Resolve(by, false, streamStarted) }
 
-// started lets go of a stream that a receiver has begun.
+// started lets go of a stream that a receiver has begun. A small message stays kept: a router in between also reports it
+// as started when it passes it on over the shared link, from where it may still come back.
 func (c *Copy) started() {
 	c.d.part.begin(c.to.conn)
-	if c.keep == KeepForReturn {
+	small := c.d.part == nil && c.d.Complete() && c.d.Largest() <= streamAbove+annotationRoom
+	if c.keep == KeepForReturn && !small {
 		c.d.Content.Detach(new(buffers.Cursor), false)
 		c.countKept(-c.kept)
 		c.keep = KeepNot

@@ -63,8 +63,6 @@ func Identity(c *x509.Certificate) (name, role string) {
 	return c.Subject.CommonName, strings.Join(c.Subject.OrganizationalUnit, ",")
 }
 
-func renewalTime(c *x509.Certificate) time.Time { return meshdir.RenewalTime(c) }
-
 // premature reports whether c is not valid yet, as after a clock that was ahead has been corrected.
 func premature(c *x509.Certificate) bool { return time.Now().Before(c.NotBefore) }
 

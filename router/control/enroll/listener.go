@@ -116,7 +116,7 @@ func (d Dir) storeListener(der []byte, ca *x509.Certificate, key crypto.Signer, 
 
 // listenerIsCurrent reports whether c, which may be nil, needs no replacement yet.
 func listenerIsCurrent(c *tls.Certificate, ca *x509.Certificate, hosts []string) bool {
-	if c == nil || premature(c.Leaf) || !time.Now().Before(renewalTime(c.Leaf)) || c.Leaf.CheckSignatureFrom(ca) != nil {
+	if c == nil || premature(c.Leaf) || !time.Now().Before(meshdir.RenewalTime(c.Leaf)) || c.Leaf.CheckSignatureFrom(ca) != nil {
 		return false
 	}
 	want := subjectAltNames(new(x509.Certificate), hosts)
@@ -142,7 +142,7 @@ func (m *Member) keepListenerRenewed(ctx context.Context) {
 			m.listenerFailure.Store(nil)
 		case listenerIsCurrent(c, l.ca, hosts):
 			m.listenerFailure.Store(nil)
-			pause = min(pause, time.Until(renewalTime(c.Leaf)))
+			pause = min(pause, time.Until(meshdir.RenewalTime(c.Leaf)))
 		default:
 			if err := m.renewListener(ctx, site); err == nil {
 				failures = 0

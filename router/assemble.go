@@ -63,6 +63,7 @@ func (r *Router) assemble(o Options) error {
 		r.autoLinks.ReportQueues(shared.Routes.SetAutoLinked)
 		shared.Table.Changes().Notify()
 		shared.Drift.SectionsChanged()
+		r.server.ConfigChanged()
 	}
 	r.topics = topics.NewIn(r.store, shared.Identity, shared.Table, shared.Place)
 	r.autoLinks = autolinks.NewAgentIn(r.store, shared.Identity, shared.Table, shared.Treatment, core)

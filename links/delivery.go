@@ -60,7 +60,8 @@ type Delivery struct {
 	// uncounted is set, by whoever alone has the delivery then.
 	counted   atomic.Int64
 	uncounted bool
-	own       bool // of a router itself, which no link counts
+	jobs      uint8 // what it adds to its link's count of jobs
+	own       bool  // of a router itself, which no link counts
 	// cutThrough says that it was forwarded before it was complete. It is constant from then on.
 	cutThrough bool
 
@@ -148,6 +149,10 @@ func (d *Delivery) Release() {
 	if n := d.uncount(); n != 0 {
 		d.from.countDeparted(nil, 0, n)
 	}
+	if d.jobs != 0 {
+		d.from.jobs.Add(-int32(d.jobs))
+		d.jobs = 0
+	}
 	if d.parent != nil {
 		d.leaveParent()
 	} else if d.cutFrom != nil {
@@ -181,6 +186,14 @@ func (d *Delivery) reset() {
 	d.tally.forget()
 	d.bound, d.tally = false, tally{}
 	d.one = Copy{}
+}
+
+// countJobs has the messages of a job count at their link until the last Release.
+func (d *Delivery) countJobs() {
+	if d.job != notJob && d.jobs == 0 {
+		d.jobs = uint8(d.n)
+		d.from.jobs.Add(int32(d.jobs))
+	}
 }
 
 // uncount ends the counting of the delivery's bytes at its link. It returns how many have

@@ -34,6 +34,7 @@ func (d *Delivery) MarkJob(ordered bool) {
 	default:
 		d.job = plainJob
 	}
+	d.countJobs()
 }
 
 func (d *Delivery) rejectsFailures() bool { return d.job != notJob && !d.from.peer.Router && !d.isCopy }

@@ -88,7 +88,8 @@ type Receiver struct {
 	// What has arrived and is under way. Other connections count it down.
 	open    atomic.Int64 // deliveries undelivered or unsettled
 	bytes   atomic.Int64 // of deliveries that have not left
-	weighed int64        // of open, those that count as memory of the connection
+	jobs    atomic.Int32 // see Jobs
+	weighed int32        // of open, those that count as memory of the connection
 	// What has arrived in the batch at hand. It is added to them when the batch ends.
 	newOpen, newBytes int64
 
@@ -274,6 +275,10 @@ func (r *Receiver) Waiting() int64 { return r.backlog.Bytes() }
 
 // Undelivered is the number of bytes that have arrived on the link and not left.
 func (r *Receiver) Undelivered() int64 { return r.bytes.Load() }
+
+// Jobs is the number of the link's jobs that are in memory. One that has been cut out of a run counts twice while the run
+// lasts. It may be called from anywhere.
+func (r *Receiver) Jobs() int64 { return int64(r.jobs.Load()) }
 
 // Dropped is the number of deliveries that were sent settled and found no
 // destination. It may be called from anywhere.

@@ -310,12 +310,12 @@ func (r *Receiver) countCopies(d *Delivery, by *transport.Conn) {
 // weigh has the deliveries that are under way count as memory that the peer has caused. Those
 // that the link has left behind are counted by nobody any more.
 func (r *Receiver) weigh() {
-	n := r.open.Load()
+	n := int32(r.open.Load())
 	if r.gone {
 		n = 0
 	}
 	if n != r.weighed && r.ep != nil {
-		r.holder().Charge((n - r.weighed) * deliveryBytes)
+		r.holder().Charge(int64(n-r.weighed) * deliveryBytes)
 		r.weighed = n
 	}
 }

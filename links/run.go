@@ -237,6 +237,7 @@ func (d *Delivery) cutOut(at int32, left bool, by *transport.Conn) *Delivery {
 	e.session, e.onCredit, e.address, e.before, e.moves = d.session, d.onCredit, d.address, d.before+uint64(at), d.moves
 	e.inherit(d, d.Content.Take(int(at)), d.to, d.varies)
 	e.topic = d.topicAt(at)
+	e.countJobs()
 	if d.isCopy && d.parent != nil {
 		e.rememberRun(d.parent, at)
 	}

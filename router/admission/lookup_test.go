@@ -49,7 +49,7 @@ func TestLookup_ProtocolOfRouters(t *testing.T) {
 				t.Errorf("%s, sends %v: %v", to, sends, refusal)
 			}
 		}
-		for name, f := range map[string]forward.Anonymous{"client": {Lookup: rt.place}, "edge router": rt.Anonymous()} {
+		for name, f := range map[string]forward.Anonymous{"client": {Lookup: rt.Place}, "edge router": rt.Anonymous()} {
 			if _, refusal := f.Lookup([]byte(to), '0'); refusal == nil || refusal.Condition != amqp.CondNotAllowed {
 				t.Errorf("%s, anonymous link of a %s: %v", to, name, refusal)
 			}
@@ -58,7 +58,7 @@ func TestLookup_ProtocolOfRouters(t *testing.T) {
 	if a, refusal := rt.Passing().Lookup([]byte("_topo/0/B/$sluice.1"), '0'); a == nil || refusal != nil {
 		t.Errorf("passing by: %v, %v", a, refusal)
 	}
-	if _, refusal := rt.place([]byte("$sluice.1"), '0'); refusal != nil {
+	if _, refusal := rt.Place([]byte("$sluice.1"), '0'); refusal != nil {
 		t.Errorf("an address of clients: %v", refusal)
 	}
 }

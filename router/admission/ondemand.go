@@ -18,7 +18,7 @@ func (c *Client) routing(plain ondemand.Forwarder, waypoint string, of *Connecti
 	if c.onDemand == nil {
 		c.onDemand = ondemand.New(ondemand.Options{
 			Routes: c.router.Routes, Client: &c.routed, Table: c.router.Table, Treatment: c.router.Treatment, Budgets: c.budgets,
-			User: c.router.leftovers.Account(of.User), Refused: of.refused, Failed: of.onDemandFailed, Lost: of.lost, Timeout: c.transactions.timeout(),
+			User: of.leftovers(), Refused: of.refused, Failed: of.onDemandFailed, Lost: of.lost, Timeout: c.transactions.timeout(),
 			Hold: func(r *links.Receiver, state messaging.DeliveryState, message []byte) messaging.DeliveryState {
 				return c.transactions.plain.Hold(r, state, message)
 			},
@@ -51,7 +51,7 @@ func (c *Client) mayLeadToQueue(to *forward.Address, target string, capabilities
 func (r *Request) Leftovers() leftover.Account {
 	c := r.conn
 	if c.peer.Class() == links.Endpoint {
-		return c.router.leftovers.Account(c.User)
+		return c.leftovers()
 	}
 	return c.router.leftovers.RouterAccount(c.Container)
 }

@@ -33,7 +33,7 @@ func (p previewer) Target(text string) (address.Address, *amqp.Error) {
 
 // Place finds the address of a message on a client's anonymous link, or for the target of a binding.
 func (p previewer) Place(to string, phase byte) (*forward.Address, *amqp.Error) {
-	return p.rt.place([]byte(to), phase)
+	return p.rt.place([]byte(to), phase, nil)
 }
 
 // Lookup finds the address of a message from another router.

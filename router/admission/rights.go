@@ -14,6 +14,7 @@ import (
 	"sluice/router/access"
 	"sluice/router/address"
 	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/forwarding/leftover"
 )
 
 // managed tells whether an address leads to management: to that of any router.
@@ -30,7 +31,8 @@ func managed(text string) bool {
 type guard struct {
 	links.Forwarder
 	of      *Connection
-	manages bool // the address is that of management
+	manages bool                // the address is that of management
+	jobs    *leftover.JobSender // nil unless the link can leave jobs behind
 }
 
 var _ interface {
@@ -40,7 +42,7 @@ var _ interface {
 } = (*guard)(nil)
 
 // Guard has what the peer sends on an anonymous link pass a guard on its way to f.
-func (r *Request) Guard(f links.Forwarder) links.Forwarder { return &guard{f, r.conn, false} }
+func (r *Request) Guard(f links.Forwarder) links.Forwarder { return &guard{f, r.conn, false, nil} }
 
 // Forward implements links.Forwarder.
 func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
@@ -68,11 +70,26 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 }
 
 // ExplainGate implements links.GateExplainer.
-func (g *guard) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason) {
+func (g *guard) ExplainGate(r *links.Receiver) (gate links.Gate, reason links.WaitReason) {
 	if f, ok := g.Forwarder.(links.GateExplainer); ok {
-		return f.ExplainGate(r)
+		gate, reason = f.ExplainGate(r)
+	} else {
+		gate = g.GateFor(r)
 	}
-	return g.GateFor(r), ""
+	if g.jobs != nil && (gate == links.GateOpen || gate == links.GateLimited) {
+		if forJobs := g.jobs.Gate(r); forJobs != links.GateOpen {
+			return forJobs, "departed-senders"
+		}
+	}
+	return gate, reason
+}
+
+// Leave implements links.Forwarder.
+func (g *guard) Leave(r *links.Receiver) {
+	g.Forwarder.Leave(r)
+	if g.jobs != nil {
+		g.jobs.Leave(r)
+	}
 }
 
 // Forks passes on the question of a link whether a message may get several destinations.

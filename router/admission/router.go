@@ -205,7 +205,7 @@ func (rt *Router) inside(text string) *forward.Address {
 // Place finds where a message goes that names its address, as those of clients do. Nil and
 // nil means that nobody is there.
 func (rt *Router) Place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
-	a, refusal := rt.place(to, phase)
+	a, refusal := rt.place(to, phase, nil)
 	if a != nil && a.Key == uplinkKey { // so that one target of an exchange does not hold up the others
 		a = cmp.Or(rt.Table.Upward(reserved.UpwardTarget(string(to), phase)), a)
 	}
@@ -213,14 +213,14 @@ func (rt *Router) Place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 }
 
 // place is lookup for clients: on an edge router what nobody here takes goes to
-// the rest of the network, where it may be known.
-func (rt *Router) place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
+// the rest of the network, where it may be known. From is nil unless a client sends the message.
+func (rt *Router) place(to []byte, phase byte, from *Connection) (*forward.Address, *amqp.Error) {
 	a, refusal := rt.open(to, phase)
 	if a != nil && (a.Topic || a.Publishes() && a.Ingress == 0) {
 		return a, nil
 	}
 	if phase == address.PhaseDefault && refusal == nil {
-		a, refusal = rt.ingress(a, to)
+		a, refusal = rt.ingress(a, to, from)
 	}
 	if refusal == nil && !isMobile(a) {
 		if in := rt.inside(string(to)); in != nil {
@@ -261,7 +261,7 @@ func (rt *Router) routesAtEdge(a *forward.Address, phase byte) bool {
 
 // ingress returns the address to which clients send, given the one that to names, which may be nil. That may be in
 // another phase, or a work queue that has to be made.
-func (rt *Router) ingress(a *forward.Address, to []byte) (*forward.Address, *amqp.Error) {
+func (rt *Router) ingress(a *forward.Address, to []byte, from *Connection) (*forward.Address, *amqp.Error) {
 	var phase uint8
 	if a != nil {
 		phase = a.Ingress
@@ -269,7 +269,7 @@ func (rt *Router) ingress(a *forward.Address, to []byte) (*forward.Address, *amq
 		name := address.Parse(string(to), rt.Identity)
 		t := rt.Treatment(name)
 		if t.WorkQueue && !rt.previews {
-			return rt.Table.WorkQueue(name)
+			return rt.makeQueue(name, from)
 		}
 		phase = t.Ingress
 	}

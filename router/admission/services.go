@@ -35,13 +35,10 @@ var errAnonymousToken = amqp.Errorf(amqp.CondNotAllowed, "an anonymous sender ca
 // lookup returns the function that finds the addresses of the peer's anonymous links. Where the
 // connection has its own $cbs, a token must not travel as an ordinary message of its tenant.
 func (c *Connection) lookup() func(to []byte, phase byte) (*forward.Address, *amqp.Error) {
-	if c.Node == nil {
-		return c.router.place
-	}
 	return func(to []byte, phase byte) (*forward.Address, *amqp.Error) {
-		if bytes.Contains(to, []byte(address.CBS)) && c.Tenant.short(address.Trim(string(to))) == address.CBS {
+		if c.Node != nil && bytes.Contains(to, []byte(address.CBS)) && c.Tenant.short(address.Trim(string(to))) == address.CBS {
 			return nil, errAnonymousToken
 		}
-		return c.router.place(to, phase)
+		return c.router.place(to, phase, c)
 	}
 }

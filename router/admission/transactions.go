@@ -247,9 +247,7 @@ func (t *transactions) Lost(to string, n int, cause transaction.Loss, why string
 }
 
 // Leftovers implements transaction.Addresses.
-func (t *transactions) Leftovers() leftover.Account {
-	return t.client.router.leftovers.Account(t.of.User)
-}
+func (t *transactions) Leftovers() leftover.Account { return t.of.leftovers() }
 
 // loopbackCapacity is the capacity of the link on which a commit forwards its messages. They are in memory already, and a receiver may
 // want all of them before it accepts any.

@@ -22,7 +22,9 @@ type ActiveSet struct {
 	Find func(key string) *Address
 	// Board is nil except at an interior router.
 	Board board
-	// Unattended, if not nil, counts the router's work queues that have jobs and no destination.
+	// Unattended is not used.
+	//
+	// Deprecated: jobs are charged to the users who have sent them.
 	Unattended *atomic.Int32
 	// Released, if not nil, hears of a plain address that has released a client's messages for lack of a receiver.
 	Released func(address string)

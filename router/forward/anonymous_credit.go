@@ -2,9 +2,7 @@ package forward
 
 import (
 	"slices"
-	"time"
 
-	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/internal/forwarding/leftover"
 )
@@ -17,20 +15,12 @@ import (
 type anonymousCredit struct {
 	recounted bool // the user's account was brought up to date for this link
 	unlimited bool
-
-	// A limited link can wait for several addresses, a broker or memory, so it polls.
-	retry   transport.Timer
-	backoff time.Duration
+	retry     leftover.Retry
 }
 
-const (
-	// limitedBacklog is how many bytes a limited link may have undelivered and still get credit. It stands in for the
-	// marks where this router has none: beyond an uplink, and before a message is routed.
-	limitedBacklog = 32 << 10
-
-	minCreditRetry = time.Millisecond
-	maxCreditRetry = time.Second
-)
+// limitedBacklog is how many bytes a limited link may have undelivered and still get credit. It stands in for the
+// marks where this router has none: beyond an uplink, and before a message is routed.
+const limitedBacklog = 32 << 10
 
 // GateFor implements links.Forwarder.
 func (n *Anonymous) GateFor(r *links.Receiver) links.Gate {
@@ -51,13 +41,9 @@ func (n *Anonymous) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason
 	}
 	if !n.backedUp(r) && !leftover.Exhausted(n.User, r.Conn().Holder().Pool()) {
 		c.retry.Stop()
-		c.backoff = 0
 		return links.GateLimited, waitDepartedSenders
 	}
-	if !c.retry.Running() {
-		c.backoff = min(max(c.backoff*5/4, minCreditRetry), maxCreditRetry)
-		c.retry.Set(r.Conn(), c.backoff, r.Relieve)
-	}
+	c.retry.Start(r)
 	return links.GateFull, waitDepartedSenders
 }
 

@@ -23,9 +23,6 @@ type waiter interface{ GateChanged(by *transport.Conn) }
 // left behind counts at no connection: without this, one that comes, sends and goes again and
 // again could fill the memory.
 func (a *Address) byteMarks(waiting int64) (low, high int64) {
-	if a.workers.crowded(a.memory()) {
-		return 0, 1
-	}
 	if waiting > leftover.MinHighBytes {
 		high = leftover.Affordable(a.memory(), a.HighBytes)
 		return min(a.LowBytes, high/2), high
@@ -44,9 +41,6 @@ func (a *Address) memory() *buffers.Pool {
 // watermark opens and closes the gate with hysteresis.
 func (a *Address) watermark(by *transport.Conn) {
 	count, bytes := a.waits.load()
-	if unattended := a.WorkQueue && count > 0 && len(a.dests.list) == 0; unattended || a.workers != nil {
-		a.ensureWorkersLocked().countUnattended(unattended, a.hooks.Active)
-	}
 	low, high := a.byteMarks(bytes)
 	under, over := bytes <= low && count <= a.LowCount, bytes >= high || count >= a.HighCount
 	switch full := a.full(); {

@@ -1,13 +1,9 @@
 package forward
 
 import (
-	"sync/atomic"
-
-	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/internal/forwarding/absence"
-	"sluice/router/internal/forwarding/leftover"
 )
 
 // A job waits at its sender's router, in the ordinary queue, however long the address has no destination. Later routers
@@ -19,8 +15,6 @@ type workers struct {
 	handover  handover
 	candidacy *candidacy // nil unless the address has singleActive and receivers here
 	wake      int64      // when Tick is called; 0 for never
-
-	unattended *atomic.Int32 // ActiveSet.Unattended, while the address counts there
 
 	// The address stays in its table while it has jobs, although nobody uses it.
 	lingers bool
@@ -36,26 +30,6 @@ func (a *Address) ensureWorkersLocked() *workers {
 		a.activate()
 	}
 	return a.workers
-}
-
-func (w *workers) countUnattended(is bool, set *ActiveSet) {
-	switch {
-	case is && w.unattended == nil && set != nil && set.Unattended != nil:
-		w.unattended = set.Unattended
-		w.unattended.Add(1)
-	case !is && w.unattended != nil:
-		w.unattended.Add(-1)
-		w.unattended = nil
-	}
-}
-
-// fewUnattended is how many queues without a worker keep their own marks when memory is scarce.
-const fewUnattended = 4
-
-// crowded reports whether the address is one of more such queues, which then count as full. W may be nil.
-func (w *workers) crowded(memory *buffers.Pool) bool {
-	many := w != nil && w.unattended != nil && w.unattended.Load() > fewUnattended
-	return many && leftover.Exhausted(leftover.Account{}, memory)
 }
 
 // enterJobLocked marks a message that comes, or comes back, if this is a work queue. A broker deals with failures itself.
@@ -155,7 +129,7 @@ func (a *Address) sweepWorkers(now int64) {
 	leaves := w.empty >= emptySweeps
 	if leaves {
 		w.lingers = false
-	} else if !w.lingers && w.unattended == nil && w.candidacy == nil && w.handover.isOver() {
+	} else if !w.lingers && w.candidacy == nil && w.handover.isOver() {
 		a.workers = nil
 	}
 	a.unlock(nil)

@@ -2,7 +2,6 @@ package table
 
 import (
 	"hash/maphash"
-	"sync/atomic"
 
 	"sluice/amqp"
 	"sluice/buffers"
@@ -39,8 +38,6 @@ type Table struct {
 	Topics  *forward.Topics
 	shards  [shards]shard
 	changes changes
-
-	unattended atomic.Int32 // see forward.ActiveSet
 
 	// Past is what addresses have counted that are no more, and terminuses
 	// without an address.
@@ -92,7 +89,6 @@ func New(treatment func(address.Address) forward.Treatment) *Table {
 		t.shards[i].entries = make(map[address.Address]*entry)
 		t.shards[i].active.Evaluator = t.Topics.Evaluator
 		t.shards[i].active.Find = t.findKey
-		t.shards[i].active.Unattended = &t.unattended
 	}
 	return t
 }
@@ -318,23 +314,8 @@ func (t *Table) findKey(key string) *forward.Address {
 	return t.borrow(name)
 }
 
-// These bound the work queues that anonymous senders make, since no link is charged for them: in number, and
-// to one for so many bytes of a small memory limit.
-const (
-	maxUnattended       = 4096
-	memoryPerUnattended = 16 << 10
-)
-
-// WorkQueue makes a work queue that no link uses. It stays while it has jobs.
+// WorkQueue makes a work queue that no link uses. It stays while it has jobs. The error is always nil.
 func (t *Table) WorkQueue(name address.Address) (*forward.Address, *amqp.Error) {
-	most := int64(maxUnattended)
-	if limit := t.Memory().Limit(); limit != 0 {
-		most = min(most, limit/memoryPerUnattended)
-	}
-	if int64(t.unattended.Load()) >= most {
-		return nil, amqp.Errorf(amqp.CondResourceLimitExceeded,
-			"jobs already wait at %d work queues without a worker; start their workers, or give the jobs a ttl", most)
-	}
 	return t.borrow(name), nil
 }
 

@@ -43,7 +43,8 @@ func (r *run) worker(at site, address string, prefetch int, jobTime time.Duratio
 	if at.settlesSecond {
 		a.ReceiverSettleMode = amqp.ReceiverSettleSecond
 	}
-	return r.workerOn(r.attach(site{router: at.router, window: at.window, socketBytes: at.socketBytes, jms: at.jms}, a), prefetch, jobTime)
+	at = site{router: at.router, window: at.window, socketBytes: at.socketBytes, jms: at.jms, hostname: at.hostname}
+	return r.workerOn(r.attach(at, a), prefetch, jobTime)
 }
 
 func (r *run) workerOn(l *link, prefetch int, jobTime time.Duration) *worker {

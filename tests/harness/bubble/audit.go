@@ -26,7 +26,8 @@ const (
 
 // counters lists by type the fields that are zero or empty from each phase on, and those that lead to more objects.
 var counters = map[string]struct{ idle, stopped, follow string }{
-	"admission.Router": {idle: "Table.unattended", stopped: "leftovers.orphans Quota.accounts Quota.groups Quota.items"},
+	"admission.Router": {stopped: "leftovers.orphans Quota.accounts Quota.groups Quota.items"},
+	"leftover.Ledger":  {idle: "users jobs.links jobs.sums"},
 	"buffers.Pool":     {idle: "overflow", stopped: "holders committed footprint waiting.all"},
 	"buffers.Holder":   {idle: "overflow", stopped: "held reserved committed footprint"},
 
@@ -38,7 +39,7 @@ var counters = map[string]struct{ idle, stopped, follow string }{
 		follow:  "conn",
 	},
 
-	"links.Receiver": {idle: "backlog.frames holds queued", stopped: "weighed"},
+	"links.Receiver": {idle: "backlog.frames holds queued jobs", stopped: "weighed"},
 	"links.Sender":   {idle: "begun departed.n queue account.held", follow: "outlet way"},
 	"links.Way":      {idle: "pending pipelines", stopped: "streamLinks"},
 	"links.Outlet": {
@@ -124,6 +125,9 @@ func (r *Router) audit(p phase) (faults []string) {
 	a.visit(reflect.ValueOf(r.Memory()))
 	for partner := range r.partners {
 		a.visit(reflect.ValueOf(partner))
+	}
+	if p == idle { // the ledger is swept only while the router runs
+		a.visit(field(reflect.ValueOf(r.Inside().Shared), "leftovers").Addr())
 	}
 	if p == stopped {
 		lent, _ := r.Memory().WindowPool(clock.Now() + int64(time.Minute)) // an idle window's loan ends when somebody looks

@@ -84,6 +84,10 @@ var rules = []rule{
 
 	// senders.go
 	{
+		kind: measure.ShortMemory, find: jobOwners, heading: "Jobs fill the memory of router %s",
+		others: "other users are held back for their jobs at router %s", seeAll: seeAddresses,
+	},
+	{
 		kind: measure.NoReceivers, grace: shortGrace, find: noReceivers, heading: "No receiver for %q",
 		others: "other addresses have no receiver, and their senders wait at router %s",
 		seeAll: seeAddresses, oldestFirst: true,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"sluice/router/control/measure"
@@ -227,6 +228,27 @@ func unsettledLimits(s *Snapshot) (list []finding) {
 				Command: s.here(seeLinks),
 			}
 		}})
+	}
+	return list
+}
+
+// jobOwners finds the users whose jobs take too much memory, the heaviest first.
+func jobOwners(s *Snapshot) (list []finding) {
+	heavier := func(a, b JobOwner) int {
+		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Tenant, b.Tenant), cmp.Compare(a.User, b.User))
+	}
+	for _, o := range slices.SortedFunc(slices.Values(s.JobOwners), heavier) {
+		who := fmt.Sprintf("user %q", Short(o.User))
+		if o.Tenant != "" {
+			who += fmt.Sprintf(" of tenant %q", Short(strings.TrimSuffix(o.Tenant, "/")))
+		}
+		list = append(list, s.aboutRouter(measure.Problem{
+			Key: fmt.Sprintf("jobs of %q %q", o.Tenant, o.User),
+			Text: fmt.Sprintf("router %s holds back new senders of %s, because earlier ones have left about %.1f MiB of jobs "+
+				"that no worker has finished", s.ID, who, float64(o.Bytes)/(1<<20)),
+			Advice:  "Start the workers, give jobs a ttl, or raise memoryLimit. See where the jobs wait",
+			Command: seeTraffic,
+		})...)
 	}
 	return list
 }

@@ -9,6 +9,9 @@
 //   - all that a link has undelivered, if some of it is pending or on its way to a broker (ChargeLink);
 //   - what is unsettled beyond an uplink, or held for a transaction (Account.SetBacklog).
 //
+// The jobs that a link leaves hold back the new links of its user that may send more (jobs.go). The work queues that
+// anonymous links make are limited for each user (queues.go).
+//
 // A link on a link route gets its credit from a broker. What it leaves holds back later routed links (routed.go).
 //
 // The router also keeps some messages of departed clients to try them again. Those end when it stops (orphans.go).

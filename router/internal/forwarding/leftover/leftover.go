@@ -15,8 +15,9 @@ import (
 type Ledger struct {
 	mu      lock.Mutex[Ledger]
 	users   map[accountKey]*user
+	jobs    jobCharges
 	orphans map[Orphan]*transport.Conn
-	sweep   *time.Timer // nil unless there are backlogs
+	sweep   *time.Timer // nil unless there are backlogs or jobs
 	closed  bool
 }
 
@@ -24,9 +25,10 @@ type user struct {
 	addresses int // that are full
 	waiting   map[*links.Receiver]struct{}
 
-	backlogs map[Backlog]float64 // see SetBacklog
-	shares   float64             // their sum
-	over     bool
+	backlogs  map[Backlog]float64 // see SetBacklog
+	shares    float64             // their sum
+	over      bool
+	goodUntil int64 // see hasBacklogs
 }
 
 func (u *user) blocked() bool { return u.addresses > 0 || u.over }
@@ -39,12 +41,16 @@ type Account struct {
 
 // An accountKey names a user. For routed links it may name another router or a target instead.
 type accountKey struct {
-	user, router, target string
-	routed               bool // what routed links have left holds back no anonymous link
+	tenant, user     string
+	router, target   string
+	routed           bool // what routed links have left holds back no anonymous link
+	queues, allUsers bool // see queueAccounts
 }
 
-// Account returns that of a user.
-func (l *Ledger) Account(name string) Account { return Account{l, accountKey{user: name}} }
+// Account returns that of a user. Tenants share none.
+func (l *Ledger) Account(tenant, user string) Account {
+	return Account{l, accountKey{tenant: tenant, user: user}}
+}
 
 // A Backlog is something that a departed client has left where no address of this router has a mark for it.
 type Backlog interface {
@@ -100,6 +106,10 @@ func (l *Ledger) recountAll() {
 	var list []Backlog
 	l.mu.Lock()
 	l.sweep = nil
+	l.jobs.recount()
+	if len(l.jobs.links) > 0 {
+		l.scheduleSweep()
+	}
 	for _, u := range l.users {
 		list = slices.AppendSeq(list, maps.Keys(u.backlogs))
 	}

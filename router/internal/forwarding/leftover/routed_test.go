@@ -13,7 +13,7 @@ func TestRoutedLeftoversHoldBackAsFewAsPossible(t *testing.T) {
 	ballast := memory.NewHolder(buffers.Client, nil)
 	ballast.Charge(3 << 20)
 	defer ballast.Charge(-3 << 20)
-	link := func(user, target string) *Routed { return new(NewRouted(ledger.Account(user), target, memory)) }
+	link := func(user, target string) *Routed { return new(NewRouted(ledger.Account("", user), target, memory)) }
 	want := func(user, target string, blocked bool) {
 		t.Helper()
 		if got := link(user, target).Blocked(); got != blocked {
@@ -28,7 +28,7 @@ func TestRoutedLeftoversHoldBackAsFewAsPossible(t *testing.T) {
 	second.Charge(MinHighBytes)
 	want("ann", "c", true)
 	want("bob", "c", false)
-	if ledger.Account("ann").Wait(nil) {
+	if ledger.Account("", "ann").Wait(nil) {
 		t.Error("her anonymous links are limited")
 	}
 

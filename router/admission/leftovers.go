@@ -1,0 +1,56 @@
+package admission
+
+import (
+	"time"
+
+	"sluice/amqp"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/internal/forwarding/leftover"
+)
+
+// leftovers returns the account of the peer's user.
+func (c *Connection) leftovers() leftover.Account {
+	return c.router.leftovers.Account(string(c.Tenant), c.User)
+}
+
+// jobSender returns nil unless a link can leave jobs behind. To is nil for an anonymous link.
+func (c *Client) jobSender(of *Connection, to *forward.Address) *leftover.JobSender {
+	if c.peer.Private || c.peer.Router || c.peer.Broker {
+		return nil
+	}
+	if to != nil && !to.Spreads() && !to.Control().Treatment().WorkQueue {
+		return nil
+	}
+	return &leftover.JobSender{User: of.leftovers()}
+}
+
+// JobOwners lists the users whose new senders are held back, because earlier ones have left too many jobs.
+func (rt *Router) JobOwners() []leftover.JobOwner { return rt.leftovers.JobOwners(rt.Table.Memory()) }
+
+// makeQueue makes a work queue that no link uses, and charges the user of a connection, which may be nil.
+func (rt *Router) makeQueue(name address.Address, from *Connection) (*forward.Address, *amqp.Error) {
+	var user leftover.Account
+	if from != nil {
+		user = from.leftovers()
+	}
+	if refusal := user.AdmitQueue(rt.Table.Memory()); refusal != nil {
+		return nil, refusal
+	}
+	a, refusal := rt.Table.WorkQueue(name)
+	user.ChargeQueue(&madeQueue{a, user, time.Now()}, true)
+	return a, refusal
+}
+
+// A madeQueue implements leftover.Backlog.
+type madeQueue struct {
+	address *forward.Address
+	user    leftover.Account
+	made    time.Time
+}
+
+func (q *madeQueue) Recount() {
+	hasJobs := time.Since(q.made) < time.Second || q.address.Measure().Waiting > 0 // the first may not have entered yet
+	q.user.ChargeQueue(q, hasJobs && q.address.Gate() == links.GateClosed)
+}

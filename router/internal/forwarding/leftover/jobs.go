@@ -1,0 +1,219 @@
+package leftover
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"sluice/amqp/clock"
+	"sluice/buffers"
+	"sluice/links"
+)
+
+// Jobs outlast both their sender and their worker, and there may be any number of queues, so no mark of an address
+// bounds them. A link that has ended stays charged with its jobs until they end, wherever they wait or are kept.
+
+// The scopes in which jobs add up. Each is a part of the next.
+const (
+	ofTarget = iota // of one user, whose anonymous links count as one target
+	ofUser
+	ofTenant
+	scopes
+)
+
+const (
+	// endedLinkBytes is about what a job keeps alive of its link and connection.
+	endedLinkBytes = 8 << 10
+	// recountPause is how long a recount is good for, per link, so that recounts take little of the CPU time.
+	recountPause = 10 * time.Microsecond
+)
+
+type jobKey struct {
+	scope                int
+	tenant, user, target string
+}
+
+func (a Account) jobKeys(target string) [scopes]jobKey {
+	k := a.key
+	return [...]jobKey{{ofTarget, k.tenant, k.user, target}, {ofUser, k.tenant, k.user, ""}, {ofTenant, k.tenant, "", ""}}
+}
+
+// A jobSum is the memory of the jobs in one scope.
+type jobSum struct {
+	links   int
+	bytes   int64
+	largest int64 // the bytes of its largest part
+}
+
+// weight counts the largest part as at most a quarter of the mark, so that it does not stop the others. S may be nil.
+func (s *jobSum) weight(mark int64) int64 {
+	if s == nil {
+		return 0
+	}
+	return s.bytes - s.largest + min(s.largest, mark/4)
+}
+
+// A jobLink is a link that has ended with jobs.
+type jobLink struct {
+	link      *links.Receiver
+	meanBytes int64 // of its messages
+	sums      [scopes]*jobSum
+}
+
+// count adds the link to its sums, unless it is done.
+func (l jobLink) count() (done bool) {
+	unrouted := l.link.Undelivered() > 0 // read first, since pending messages become jobs later
+	jobs := l.link.Jobs()
+	if jobs == 0 && !unrouted {
+		return true
+	}
+	bytes := min(jobs*l.meanBytes, l.link.Conn().Holder().Held()) + jobs*DeliveryBytes
+	if jobs > 0 {
+		bytes += endedLinkBytes
+	}
+	var part int64
+	for _, s := range l.sums {
+		s.links++
+		s.bytes += bytes
+		s.largest, part = max(s.largest, part), s.bytes
+	}
+	return false
+}
+
+// jobCharges is the part of a Ledger for jobs. It is guarded by the lock of that.
+type jobCharges struct {
+	links     []jobLink
+	sums      map[jobKey]*jobSum
+	goodUntil int64 // by clock.Now
+}
+
+func (c *jobCharges) add(r *links.Receiver, keys [scopes]jobKey) {
+	if c.sums == nil {
+		c.sums = make(map[jobKey]*jobSum)
+	}
+	l := jobLink{link: r, meanBytes: int64(r.Counters.Bytes / max(r.Counters.Deliveries, 1))}
+	for i, key := range keys {
+		if c.sums[key] == nil {
+			c.sums[key] = new(jobSum)
+		}
+		l.sums[i] = c.sums[key]
+	}
+	l.count()
+	c.links = append(c.links, l)
+}
+
+// recount takes off the jobs that have ended.
+func (c *jobCharges) recount() {
+	for _, s := range c.sums {
+		*s = jobSum{}
+	}
+	c.links = slices.DeleteFunc(c.links, jobLink.count)
+	maps.DeleteFunc(c.sums, func(_ jobKey, s *jobSum) bool { return s.links == 0 })
+	c.goodUntil = clock.Now() + int64(len(c.links))*int64(recountPause)
+	if len(c.links) == 0 {
+		*c = jobCharges{} // a map does not shrink
+	}
+}
+
+// gate decides for a new link while memory is scarce. The mark falls with the available memory, so the heaviest user
+// stops first, and leaves a quarter of it to the others.
+func (c *jobCharges) gate(keys [scopes]jobKey, memory *buffers.Pool) links.Gate {
+	anonymous := keys[ofTarget].target == ""
+	mark := max(3*memory.Available(), MinHighBytes)
+	if memory.Limit() == 0 {
+		mark = 2 * defaultMemory // links are limited from half of the mark
+	}
+	own := c.sums[keys[ofTarget]].weight(mark)
+	if !anonymous { // an anonymous link may be for other addresses
+		own = max(own, c.sums[keys[ofUser]].weight(mark))
+	}
+	tenantFull := memory.Limit() != 0 && c.sums[keys[ofTenant]].weight(mark) >= 2*mark
+	// Users outside tenants have nothing in common, so they stop together only as the last resort.
+	together := keys[ofTenant].tenant != "" || memory.Free() < memory.Limit()/8
+	switch {
+	case own >= mark, tenantFull && together:
+		return links.GateFull
+	case own >= mark/2, tenantFull:
+		return links.GateLimited
+	}
+	return links.GateOpen
+}
+
+// limitsJobs reports whether jobs can hold back a link now. Without a memory limit they hold back only anonymous ones,
+// which can make queues without any worker.
+func limitsJobs(target string, memory *buffers.Pool) bool {
+	if memory.Limit() == 0 {
+		return target == ""
+	}
+	return Exhausted(Account{}, memory)
+}
+
+// A JobSender is a client's link that may send jobs. It is guarded by the lock of its connection.
+type JobSender struct {
+	User     Account
+	admitted bool // from then on, its credit and the quota of its connection bound it
+	retry    Retry
+}
+
+// Gate decides whether the link gets the credit that its address would give. If not, the link is woken to ask again.
+func (s *JobSender) Gate(r *links.Receiver) links.Gate {
+	if s.admitted {
+		return links.GateOpen
+	}
+	gate := s.User.jobGate(r.Info().Key, r.Conn().Holder().Pool())
+	s.admitted = gate == links.GateOpen
+	if gate == links.GateFull || gate == links.GateLimited && r.Undelivered() > 0 {
+		s.retry.Start(r)
+		return links.GateFull
+	}
+	s.retry.Stop()
+	return gate
+}
+
+func (a Account) jobGate(target string, memory *buffers.Pool) links.Gate {
+	if !limitsJobs(target, memory) {
+		return links.GateOpen
+	}
+	a.ledger.mu.Lock()
+	defer a.ledger.mu.Unlock()
+	c, keys := &a.ledger.jobs, a.jobKeys(target)
+	if c.gate(keys, memory) != links.GateOpen && clock.Now() >= c.goodUntil {
+		c.recount()
+	}
+	return c.gate(keys, memory)
+}
+
+// Leave charges the user with the jobs of the link, which has ended.
+func (s *JobSender) Leave(r *links.Receiver) {
+	s.retry.Stop()
+	if r.Undelivered() == 0 && r.Jobs() == 0 {
+		return
+	}
+	l := s.User.ledger
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.jobs.add(r, s.User.jobKeys(r.Info().Key))
+	l.scheduleSweep()
+}
+
+// A JobOwner is a user whose new links are held back for jobs.
+type JobOwner struct {
+	Tenant, User string
+	Bytes        int64
+}
+
+// JobOwners lists them, in no order.
+func (l *Ledger) JobOwners(memory *buffers.Pool) []JobOwner {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	owners := make(map[JobOwner]bool)
+	for k, s := range l.jobs.sums {
+		if k.scope != ofTarget || s.bytes == 0 || !limitsJobs(k.target, memory) {
+			continue
+		}
+		if keys := l.Account(k.tenant, k.user).jobKeys(k.target); l.jobs.gate(keys, memory) != links.GateOpen {
+			owners[JobOwner{k.tenant, k.user, l.jobs.sums[keys[ofUser]].bytes}] = true
+		}
+	}
+	return slices.Collect(maps.Keys(owners))
+}

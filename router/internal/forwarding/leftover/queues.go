@@ -1,0 +1,70 @@
+package leftover
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/clock"
+	"sluice/buffers"
+)
+
+// An anonymous link can make a work queue with each message that it has credit for. That takes more memory than its
+// connection is charged, and at an edge router a link on the uplink. So it is a Backlog until it has a worker or no jobs.
+
+const (
+	// memoryPerQueue is how many bytes of a small memory limit allow a user one such queue.
+	memoryPerQueue = 16 << 10
+	// shortQueues is how many a user may have while memory is short.
+	shortQueues = 256
+)
+
+// queueAccounts returns those for the queues of the user and of the tenant. They hold back no link.
+func (a Account) queueAccounts() [2]Account {
+	a.key.queues = true
+	return [...]Account{a, {a.ledger, accountKey{tenant: a.key.tenant, queues: true, allUsers: true}}}
+}
+
+// ChargeQueue charges the user with a queue, or takes it off.
+func (a Account) ChargeQueue(queue Backlog, charged bool) {
+	share := 0.0
+	if charged {
+		share = 1
+	}
+	for _, each := range a.queueAccounts() {
+		each.SetBacklog(queue, share, nil)
+	}
+}
+
+// AdmitQueue returns nil if the user may make another queue. It is called under no lock of an address.
+func (a Account) AdmitQueue(memory *buffers.Pool) *amqp.Error {
+	limit := maxBacklogs
+	if memory.Limit() != 0 {
+		limit = int(min(maxBacklogs, memory.Limit()/memoryPerQueue))
+	}
+	if memory.Short() {
+		limit = min(limit, shortQueues)
+	}
+	for _, each := range a.queueAccounts() {
+		if each.hasBacklogs(limit) {
+			return amqp.Errorf(amqp.CondResourceLimitExceeded,
+				"jobs already wait at %d work queues without a worker; start their workers, or give the jobs a ttl", limit)
+		}
+		limit += limit / 4 // one user leaves some to the others
+	}
+	return nil
+}
+
+// hasBacklogs reports whether the account has at least n, by a recent count.
+func (a Account) hasBacklogs(n int) (has bool) {
+	stale := false
+	a.with(func(u *user) {
+		has = len(u.backlogs) >= n
+		if now := clock.Now(); has && now >= u.goodUntil {
+			stale, u.goodUntil = true, now+int64(len(u.backlogs))*int64(recountPause)
+		}
+	})
+	if stale {
+		a.Recount()
+		has = false
+		a.with(func(u *user) { has = len(u.backlogs) >= n })
+	}
+	return has
+}

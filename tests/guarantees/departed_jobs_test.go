@@ -1,0 +1,175 @@
+package guarantees
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/router/control/config"
+	"sluice/router/control/measure"
+	"sluice/tests/harness/bubble"
+)
+
+// A fleet has a work queue for each device of the tenant that near and far connect as.
+type fleet struct {
+	*run
+	anonymous bool
+}
+
+func withFleet(t *testing.T, limit int64, routers []string, scenario func(fleet)) {
+	p := path{routers: routers, configure: func(o *bubble.Options) {
+		queues := config.DefaultAddress()
+		queues.Pattern, queues.WorkQueue = "*/devices/#", true
+		o.Addresses, o.Vhosts, o.MemoryLimit = append(o.Addresses, queues), mixedVhosts, limit
+	}}
+	executeWithoutLedger(t, cell{path: p}, func(r *run) {
+		r.near.hostname, r.far.hostname = "tenant0", "tenant0"
+		scenario(fleet{run: r})
+	})
+}
+
+func device(i int) string { return fmt.Sprint("devices/", i) }
+
+func (f fleet) senderTo(address string) *sender {
+	if f.anonymous {
+		address = ""
+	}
+	return f.sender(f.near, address)
+}
+
+// leaveJobs has a sender offer n jobs and close. It returns how many it got credit for.
+func (f fleet) leaveJobs(address string, n, bytes int) int {
+	s := f.senderTo(address)
+	sendTo(s, n, bytes, address)
+	f.sleep(tick)
+	s.conn.close()
+	f.sleep(tick)
+	return s.sent
+}
+
+func (f fleet) wantFlowing(address string) {
+	f.Helper()
+	w := f.worker(f.far, address, 100, 0)
+	f.sleep(propagation)
+	sendTo(f.senderTo(address), 40, 100, address)
+	f.awaitReceived(5*tick, 40, w)
+	w.leave()
+}
+
+func (f fleet) wantOtherTenantFlowing() {
+	f.Helper()
+	f.near.hostname, f.far.hostname = "tenant1", "tenant1"
+	f.wantFlowing("devices/healthy")
+	f.near.hostname, f.far.hostname = "tenant0", "tenant0"
+}
+
+func TestDeparted_JobsHoldBackOnlyTheirOwner(t *testing.T) {
+	const each, size = 5, 60_000
+	for name, c := range map[string]struct {
+		routers   []string
+		anonymous bool
+		holds     *bottleneck
+	}{
+		"named":           {[]string{"A"}, false, slowCredit},
+		"named-unsettled": {[]string{"E", "A"}, false, slowSettlement},
+		"anonymous":       {[]string{"E", "A"}, true, slowCredit},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFleet(t, 32<<20, c.routers, func(f fleet) {
+				f.anonymous = c.anonymous
+				early := f.worker(f.far, "devices/early", 100, 0)
+				established := f.senderTo("devices/early")
+				var left []int
+				limited := false
+				for sent := each; sent > 0; {
+					busy := f.hungReceiver(f.far, device(len(left)), c.holds)
+					sent = f.leaveJobs(device(len(left)), each, size)
+					busy.conn.abort()
+					left = append(left, sent)
+					if f.near.router.Memory().Short() {
+						f.Fatalf("memory is short after the jobs %v", left)
+					}
+					if sent > 0 && sent < each && !limited {
+						limited = true
+						f.wantFlowing("devices/healthy")
+					}
+				}
+				if len(f.messages)*size < 6<<20 {
+					f.Errorf("senders are stopped after the jobs %v, although there is memory", left)
+				}
+				f.wantOtherTenantFlowing()
+				fleet{f.run, !f.anonymous}.wantFlowing("devices/healthy")
+				fleet{f.run, false}.wantFlowing("plain")
+				sendTo(established, 600, 100, "devices/early")
+				f.awaitReceived(5*tick, 600, early)
+				f.sleep(timeout)
+				if texts := f.problems(measure.ShortMemory); len(texts) != 1 || !strings.Contains(texts[0], `tenant "tenant0"`) {
+					f.Errorf("the problems are %q, want one that names the tenant", texts)
+				}
+
+				held := f.senderTo("devices/early")
+				sendTo(held, 1, 100, "devices/early")
+				f.sleep(tick)
+				for i, n := range left {
+					f.awaitReceived(timeout, n, f.worker(f.far, device(i), 10, 0))
+				}
+				f.awaitReceived(timeout, 601, early)
+			})
+		})
+	}
+}
+
+func TestDeparted_TenantsDoNotShareAnAccount(t *testing.T) {
+	withFleet(t, 32<<20, []string{"A"}, func(f fleet) {
+		f.anonymous = true
+		for f.leaveJobs(device(0), 2, 200_000) > 0 {
+		}
+		f.wantOtherTenantFlowing()
+		fleet{f.run, false}.wantFlowing(device(1))
+		f.worker(f.far, device(0), 10, 0)
+		f.sleep(timeout)
+	})
+}
+
+func TestDeparted_QueuesAreLimitedForEachTenant(t *testing.T) {
+	const queues, each = 4096, 200
+	withFleet(t, 0, []string{"A"}, func(f fleet) {
+		f.anonymous = true
+		for first := 0; first < queues; first += each {
+			s := f.sender(f.near, "")
+			s.autoClose = true
+			for i := range each {
+				s.enqueue(1, traits{target: device(first + i), ttl: 2 * sweepInterval}.template(8, true))
+			}
+			f.sleep(tick)
+		}
+		if n := f.total(waitingCount); n != queues {
+			f.Errorf("%d jobs wait, want %d", n, queues)
+		}
+		f.near.hostname = "tenant1"
+		f.leaveJobs(device(0), 1, 8)
+		f.far.hostname = "tenant1"
+		f.awaitReceived(timeout, 1, f.worker(f.far, device(0), 1, 0))
+		f.sleep(4 * sweepInterval)
+	})
+}
+
+// Small jobs arrive as one run, and go to their workers one by one.
+func TestDeparted_JobsCountAfterTheirRunHasEnded(t *testing.T) {
+	const n = 6
+	withFleet(t, 0, []string{"A"}, func(f fleet) {
+		for range n {
+			f.worker(f.far, device(0), 1, time.Second)
+		}
+		f.sleep(tick)
+		sendTo(f.readySender(f.near, device(0)), n, 100, device(0))
+		f.sleep(tick)
+		f.unlocked(func() {
+			if got := f.near.router.Incoming(0).Jobs(); got != n {
+				f.Errorf("the link counts %d jobs, want %d", got, n)
+			}
+		})
+		f.sleep(2 * time.Second)
+	})
+}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
@@ -155,21 +154,21 @@ func TestDeparted_QueuesAreLimitedForEachTenant(t *testing.T) {
 	})
 }
 
-// Small jobs arrive as one run, and go to their workers one by one.
+// Small jobs arrive as one run, which falls apart when its worker leaves.
 func TestDeparted_JobsCountAfterTheirRunHasEnded(t *testing.T) {
-	const n = 6
+	const n = 20
 	withFleet(t, 0, []string{"A"}, func(f fleet) {
-		for range n {
-			f.worker(f.far, device(0), 1, time.Second)
-		}
-		f.sleep(tick)
+		busy := f.hungReceiver(f.far, device(0), slowWindow)
 		sendTo(f.readySender(f.near, device(0)), n, 100, device(0))
 		f.sleep(tick)
+		busy.conn.abort()
+		f.sleep(tick)
+		rest := n - len(busy.received)
 		f.unlocked(func() {
-			if got := f.near.router.Incoming(0).Jobs(); got != n {
-				f.Errorf("the link counts %d jobs, want %d", got, n)
+			if got := f.near.router.Incoming(0).Jobs(); int(got) != rest {
+				f.Errorf("the link counts %d jobs, want %d", got, rest)
 			}
 		})
-		f.sleep(2 * time.Second)
+		f.awaitReceived(timeout, rest, f.worker(f.far, device(0), n, 0))
 	})
 }

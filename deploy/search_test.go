@@ -10,7 +10,8 @@ func TestSearchPutsTheBestFirst(t *testing.T) {
 	for target, queries := range map[string][]string{
 		"access.md#address-permissions":           {"permissions", "ACLs"},
 		"delivery.md#order":                       {"order", "ordering", "FIFO"},
-		"delivery.md#retries-and-poison-messages": {"poison", "What is a poison message?", "retry", "requeue", "DLQ", "dead-letter"},
+		"delivery.md#retries-and-poison-messages": {"poison", "What is a poison message?", "retry", "requeue"},
+		"delivery.md#dead-letters":                {"DLQ", "dead-letter"},
 		"delivery.md#single-active-receiver":      {"standby", "hot standby", "single active consumer"},
 		"flow-control.md#backpressure":            {"backpressure"},
 		"subscriptions.md#wildcards":              {"wildcard"},

@@ -30,6 +30,7 @@ func TestUpgradeRemediesLoad(t *testing.T) {
 		{"timestampFormat managementFileAccess shutdownTimeoutSeconds", "router: {mode: interior, id: A, %s}"},
 		{"helloMaxAgeSeconds", "router: {mode: edge, id: E, %s}"},
 		{"initialCredit localTransactions", "listener: {%s}"},
+		{"role", "router: {mode: interior, id: A}\nlistener: {%s}"},
 		{"protocols ciphers", "sslProfile: {name: tls, %s}"},
 	} {
 		for attribute := range strings.FieldsSeq(d.attributes) {

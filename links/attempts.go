@@ -3,46 +3,33 @@ package links
 import (
 	"hash/maphash"
 	"iter"
+	"time"
 
+	"sluice/amqp/clock"
 	"sluice/amqp/messaging"
+	"sluice/links/internal/retry"
 	"sluice/links/internal/settle"
 )
 
 // A shared subscription or work queue keeps a message until a worker has dealt with it (KeepForRefusal). A worker
 // refuses a message by releasing it, or by modifying it without undeliverable-here.
 //
-// The message is then offered to the workers that have not refused it. A round ends when all have. A router
-// that has the message from another one gives it back then, and so refuses it for all of its workers. The
-// first router pauses and begins the next round. It gives up when the same workers have refused it in maxRounds
-// rounds in a row. A worker that leaves or joins makes them other workers, so restarts use nothing up.
-//
-// A message is also given up when maxCrashes workers have died with it as their oldest one, and after
-// maxDeliveries in all, whatever has ended them. These two limits also apply to KeepForLoss.
-
-const (
-	maxRounds     = 5
-	maxCrashes    = 10
-	maxDeliveries = 1000
-	// maxJobRounds ends a job whose workers keep changing, as a polling consumer does with each poll.
-	maxJobRounds = 20
-
-	// firstTimeout is how many sweeps a round waits for workers that have no credit. Each such wait doubles it.
-	firstTimeout = 3
-	maxDoublings = 5
-)
+// The message is then offered to the workers that have not refused it. A round ends when all have (round.go). A router
+// that has the message from another one gives it back then, and so refuses it for all of its workers. The first router
+// adds the round to the message's history, and package retry decides what follows.
 
 var workerSeed = maphash.MakeSeed()
 
-// A Round says how far a message has got with the workers of a shared subscription.
+// A Round says how far a message has got with the workers of a shared subscription or work queue.
 //
-//	state       event                                        next state
-//	RoundNone   a worker refuses it                          RoundOpen
-//	RoundOpen   all have refused it, at its first router     RoundPaused, or RoundFinal after maxRounds
-//	RoundOpen   all have refused it, at another router       RoundFinal
-//	RoundOpen   the others take too long                     RoundNone, or RoundFinal at another router
-//	RoundPaused a sweep                                      RoundNone
-//	any         maxCrashes workers have died with it         RoundFinal
-//	any         workers have had it maxDeliveries times      RoundFinal
+//	state        event                                          next state
+//	RoundNone    a worker refuses it                            RoundOpen
+//	RoundDue     likewise                                       RoundOpen
+//	RoundOpen    all have refused it, at its first router       RoundPaused
+//	RoundOpen    all have refused it, at another router         RoundFinal
+//	RoundOpen    the others take too long                       RoundNone, or RoundFinal at another router
+//	RoundPaused  the pause is over, or a new worker has come    RoundNone, or RoundDue with a retry period
+//	any          it is given up                                 RoundFinal
 type Round uint8
 
 const (
@@ -50,23 +37,26 @@ const (
 	RoundNone Round = iota
 	// RoundOpen lets it go to those that have not refused it.
 	RoundOpen
-	// RoundPaused has it wait for the next sweep.
+	// RoundPaused has it wait for a later sweep.
 	RoundPaused
-	// RoundFinal has the address drop it, with Delivery.Returning as its outcome.
+	// RoundFinal has the address drop it, with Delivery.Returning as its outcome, or make it a dead letter.
 	RoundFinal
+	// RoundDue lets it go to any worker, in turns with the messages that have not failed.
+	RoundDue
 )
 
 // attempts is what a message has been through. It belongs to whoever alone has the delivery.
 type attempts struct {
-	round    Round
-	refusals map[*Outlet]uint64      // in this round, with the workers behind each
-	outcome  messaging.DeliveryState // of the last one
-	workers  uint64                  // that have refused it in the last complete round
-	rounds   int                     // in a row, with those
-	complete bool                    // this round is
-	sweeps   int                     // that it has waited for in this round
-	timeouts int                     // rounds that have ended by waiting
-	settle.History
+	history retry.History
+	round   round
+	state   Round
+	reason  retry.Reason // for which it is given up; empty if it only goes back to another router
+
+	workers    uint64        // that have refused it in the last complete round
+	timeouts   int           // rounds that have ended by waiting
+	returnedAt int64         // when it has come back last
+	pause      time.Duration // from then on
+	holdsPlace bool          // see job.HoldPlace
 }
 
 func (d *Delivery) attempted() *attempts {
@@ -76,116 +66,172 @@ func (d *Delivery) attempted() *attempts {
 	return d.attempts
 }
 
-// Round is the state of the message at a shared subscription.
+// Round is the state of the message at a shared subscription or work queue.
 func (d *Delivery) Round() Round {
 	if d.attempts == nil {
 		return RoundNone
 	}
-	return d.attempts.round
+	return d.attempts.state
 }
 
 // RefusedBy reports whether the workers behind o have refused the message in this round.
 func (d *Delivery) RefusedBy(o *Outlet) bool {
-	if d.attempts == nil {
-		return false
-	}
-	_, refused := d.attempts.refusals[o]
-	return refused
+	return d.attempts != nil && d.attempts.round.hasTried(o)
 }
 
-// Review brings the round up to date with the outlets that the message may go to, while it is in no queue.
-// With sweep, it has waited for one more of those.
+// Review brings the round up to date with the outlets that the message may go to. With sweep, it has waited for one more
+// of those.
 func (d *Delivery) Review(outlets iter.Seq[*Outlet], sweep bool) Round {
-	t := d.attempts
-	switch {
-	case t == nil:
-		return RoundNone
-	case t.Crashes >= maxCrashes, t.Deliveries >= maxDeliveries:
-		t.round, t.refusals = RoundFinal, nil
-	case t.round == RoundPaused && sweep:
-		t.nextRound()
-	case t.round == RoundOpen:
-		t.review(outlets, sweep, d.returns() && d.job != orderedJob)
-		switch {
-		case t.round == RoundFinal && d.job == orderedJob:
-			t.Deliveries = maxDeliveries // so that earlier routers give up too
-		case t.round == RoundPaused && d.job != notJob:
-			t.Deliveries += maxDeliveries / maxJobRounds
-		}
-	}
-	return t.round
+	return d.Job().Review(outlets, sweep, 0)
 }
 
-func (t *attempts) review(outlets iter.Seq[*Outlet], sweep, returns bool) {
-	present, untried := make(map[*Outlet]uint64, len(t.refusals)), false
-	for o := range outlets {
-		if workers, refused := t.refusals[o]; refused {
-			present[o] = workers
-		} else {
-			untried = true
+// Review is that of Delivery, at an address that tries a failing job for a period.
+func (j job) Review(outlets iter.Seq[*Outlet], sweep bool, period time.Duration) Round {
+	d, t := j.d, j.d.attempts
+	if t == nil || t.state == RoundFinal {
+		return d.Round()
+	}
+	returns := d.returns() && d.job != orderedJob
+	if returns || d.job == notJob {
+		period = 0
+	}
+	event := retry.Returned
+	switch {
+	case t.state == RoundOpen:
+		event = t.reviewRound(outlets, d.job, sweep, returns)
+	case t.state == RoundPaused && sweep && t.resumes(outlets):
+		if t.nextRound(); period > 0 && d.job == plainJob {
+			t.state = RoundDue
 		}
 	}
-	if t.refusals = present; sweep {
-		t.sweeps++
-	}
+	decision := retry.Decide(event, t.history, retry.Settings{WorkQueue: d.job != notJob, Period: period})
 	switch {
-	case len(present) == 0: // they have left
+	case decision.GiveUp != "":
+		t.state, t.reason = RoundFinal, decision.GiveUp
+	case decision.Pause > 0 && t.state != RoundFinal:
+		t.state, t.pause = RoundPaused, decision.Pause
+	}
+	return t.state
+}
+
+// reviewRound ends an open round if its time has come. Returns says that the previous router begins the next one.
+func (t *attempts) reviewRound(outlets iter.Seq[*Outlet], kind jobKind, sweep, returns bool) retry.Event {
+	r := &t.round
+	untried := r.update(outlets, sweep)
+	switch {
+	case len(r.refusers) == 0 && (kind == notJob || !r.seen), r.ended && sweep:
 		t.nextRound()
-	case !untried:
-		t.endRound(returns)
-	case t.sweeps < firstTimeout<<t.timeouts:
+	case r.ended:
+	case !untried, kind == orderedJob: // which has one worker at a time
+		return t.endRound(kind, returns)
+	case !r.overdue(t.timeouts, kind):
 	case returns:
-		t.round = RoundFinal
+		t.state, r.partial = RoundFinal, true
 	default:
-		t.timeouts = min(t.timeouts+1, maxDoublings)
+		t.timeouts++
 		t.nextRound()
 	}
+	return retry.Returned
 }
 
-// endRound is for a message that has been refused behind all outlets.
-func (t *attempts) endRound(returns bool) {
-	var sum uint64
-	t.complete = true
-	for _, workers := range t.refusals {
-		sum, t.complete = sum+workers, t.complete && workers != settle.SomeWorkers
+// endRound is for a message that has been refused behind all outlets. A job that may only have been prefetched stays
+// open to the next worker, and has failed only if the same ones refuse it again.
+func (t *attempts) endRound(kind jobKind, returns bool) retry.Event {
+	r, h := &t.round, &t.history
+	r.ended = true
+	switch {
+	case returns:
+		t.state = RoundFinal
+		return retry.Returned
+	case kind != plainJob:
+		t.state = RoundPaused
 	}
-	if t.complete && sum != t.workers {
-		t.workers, t.rounds = sum, 0
+	if r.partial {
+		return retry.Returned
 	}
-	if t.complete {
-		t.rounds++
+	if r.workers != t.workers {
+		t.workers, h.Rounds = r.workers, 0
 	}
-	if t.round = RoundPaused; returns || t.rounds >= maxRounds {
-		t.round = RoundFinal
+	if h.Rounds++; !r.seen && h.Rounds == 1 {
+		return retry.Returned
+	}
+	if h.Failures > 0 || h.Rounds > 1 {
+		h.Tried += r.took
+	}
+	h.Failures++
+	return retry.RoundFailed
+}
+
+// resumes reports whether a pause is over. A new worker ends it, unless the workers keep changing.
+func (t *attempts) resumes(outlets iter.Seq[*Outlet]) bool {
+	return clock.Now()-t.returnedAt >= int64(t.pause) || t.history.Rounds > 1 && t.round.update(outlets, false)
+}
+
+func (t *attempts) nextRound() { t.state, t.round = RoundNone, round{} }
+
+// cameBack adds what has happened since the message was sent. It returns how long that and the pause before it have taken,
+// without any further wait for a worker.
+func (t *attempts) cameBack(past settle.History, sentAt int64) (took time.Duration) {
+	now, h := clock.Now(), &t.history
+	away := time.Duration(now - sentAt)
+	switch {
+	case past.Exhausted:
+		h.Exhausted, h.Tried = true, h.Tried+away
+		away = 0
+	case t.returnedAt == 0:
+		away = 0
+	}
+	if t.returnedAt != 0 {
+		took = away + min(time.Duration(sentAt-t.returnedAt), t.pause+time.Second)
+	}
+	t.returnedAt, t.pause = now, 0
+	h.Crashes, h.Failures = h.Crashes+past.Crashes, h.Failures+past.Failures
+	return took
+}
+
+// lost is for a message that has come back without a worker's outcome.
+func (t *attempts) lost(past settle.History, sentAt int64) {
+	if past != (settle.History{}) {
+		took := t.cameBack(past, sentAt)
+		t.history.Tried += took
+		t.history.Losses += past.Deliveries
 	}
 }
 
-func (t *attempts) nextRound() {
-	t.round, t.refusals, t.complete, t.sweeps = RoundNone, nil, false, 0
+func (t *attempts) refusedBy(o *Outlet, r *settle.Refusal, sentAt int64) {
+	if t.round.ended {
+		t.nextRound()
+	}
+	t.state = RoundOpen
+	t.history.Refusals += r.History.Deliveries
+	t.round.add(o, r, t.cameBack(r.History, sentAt))
 }
 
 // Returning is the outcome of a message that its address gives back or gives up, although it has receivers.
 func (d *Delivery) Returning() messaging.DeliveryState {
 	t := d.attempts
-	switch {
-	case t == nil || len(t.refusals) == 0:
+	if t == nil || t.round.outcome.Kind == messaging.StateNone || t.reason == retry.Crashed {
 		return d.Undelivered()
-	case d.returns() && !d.reportsAttempts() && t.outcome.Kind == messaging.StateReleased:
+	}
+	r := &t.round
+	released := r.outcome.Kind == messaging.StateReleased
+	switch {
+	case d.returns() && !d.reportsAttempts() && released:
 		return settle.Modified(d.failures > 0, settle.KeyReleased)
 	case d.returns() && !d.reportsAttempts():
-		return t.outcome
-	case !d.returns() && t.outcome.Kind == messaging.StateReleased && d.failures == 0:
+		return r.outcome
+	case !d.returns() && released && d.failures == 0:
 		return d.Declined()
-	case !d.returns() && t.outcome.Kind == messaging.StateReleased:
+	case !d.returns() && released:
 		return settle.Failed
 	case !d.returns():
-		return t.outcome
-	case !t.complete:
+		return r.outcome
+	case r.partial || !r.ended:
 		return d.withHistory(settle.WithWorkers(settle.Modified(d.failures > 0, settle.KeyReturned), settle.SomeWorkers))
-	case t.outcome.Kind == messaging.StateReleased:
-		return d.withHistory(settle.WithWorkers(settle.Modified(d.failures > 0, settle.KeyReleased), t.workers))
+	case released:
+		return d.withHistory(settle.WithWorkers(settle.Modified(d.failures > 0, settle.KeyReleased), r.workers))
 	}
-	return d.withHistory(settle.WithWorkers(t.outcome, t.workers))
+	return d.withHistory(settle.WithWorkers(r.outcome, r.workers))
 }
 
 // MarkRedeliverable notes that the router which has sent the message by name has Hop.Redelivers. It is called
@@ -202,46 +248,44 @@ func (d *Delivery) withHistory(outcome messaging.DeliveryState) messaging.Delive
 	if t == nil || !d.reportsAttempts() {
 		return outcome
 	}
-	return settle.WithHistory(outcome, t.History)
+	past := settle.History{Crashes: t.history.Crashes, Deliveries: t.count(), Exhausted: t.reason == retry.Failed}
+	if settle.Has(&outcome, settle.KeyReturned) { // which no router passes on
+		past.Failures = t.history.Failures
+	}
+	return settle.WithHistory(outcome, past)
 }
 
-func (d *Delivery) addHistory(h settle.History) {
-	if h != (settle.History{}) {
-		t := d.attempted()
-		t.Crashes += min(h.Crashes, maxCrashes)
-		t.Deliveries += min(h.Deliveries, maxDeliveries)
+// count is how often workers have seen the message.
+func (t *attempts) count() int {
+	h := &t.history
+	if h.Rounds > 1 { // the same workers have released it again, so they had seen it
+		return h.Losses + max(h.Refusals, h.Rounds)
 	}
+	return h.Losses + h.Refusals
 }
 
 // retryOthers gives the messages of a copy that a worker has refused to their address again.
-func (c *Copy) retryOthers(outcome messaging.DeliveryState) {
-	s, o := c.to, c.outlet
+//
+// A library releases its prefetch buffer when it closes, so a released job is known to have been seen only if it was the
+// first on its link. Untried says that the worker has not got to the messages.
+func (c *Copy) retryOthers(outcome messaging.DeliveryState, untried bool) {
+	s, o, sentAt := c.to, c.outlet, c.sentAt
 	r, _ := settle.ParseRefusal(outcome, c.returns())
 	defer o.beginReturn().endReturn()
 	r.Outcome = r.Outcome.Clone()
-	if !c.returns() {
+	if !c.returns() && !untried {
 		r.Workers = maphash.Comparable(workerSeed, o)
 	}
 	if c.d.job == orderedJob && !s.peer.Router && !s.gone {
 		defer s.giveBackUnsent() // Proton writes new credit before the outcome, so the next job may be bound already
 	}
 	s.count(c, r.Outcome.Kind)
-	for _, d := range c.takeBack(r.Failed) {
-		d.addHistory(r.History)
-		d.attempted().refusedBy(o, &r)
+	prefetched, first := c.d.job != notJob && !s.peer.Router && !r.Failed, c.id == o.firstID
+	for i, d := range c.takeBack(r.Failed) {
+		if untried || prefetched && (!first || i > 0) {
+			r.History.Deliveries = 0
+		}
+		d.attempted().refusedBy(o, &r, sentAt)
 		d.address.Retry(d, s.conn)
 	}
 }
-
-func (t *attempts) refusedBy(o *Outlet, r *settle.Refusal) {
-	if t.refusals == nil {
-		t.refusals = make(map[*Outlet]uint64)
-	}
-	t.round, t.refusals[o], t.outcome = RoundOpen, r.Workers, r.Outcome
-	if len(r.Outcome.Raw) > maxKeptOutcome {
-		t.outcome = messaging.Modified(r.Failed, false, nil)
-	}
-}
-
-// maxKeptOutcome bounds the bytes of a refusal that wait with its message, since nobody is charged for them.
-const maxKeptOutcome = 1 << 10

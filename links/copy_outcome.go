@@ -42,10 +42,10 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	}
 	action := settle.Report
 	if state.Kind != messaging.StateAccepted && c.keep != KeepNot {
-		action = settle.OnDisposition(c.disposition(), state)
+		action = settle.OnDisposition(c.disposition(state), state)
 	}
 	switch action {
-	case settle.Retry, settle.RetrySame, settle.RetryOthers:
+	case settle.Retry, settle.RetrySame, settle.RetryOthers, settle.DeadLetter:
 		c.confirm(p)
 		c.noteFailure(p.N, &state)
 		c.part(p.ID, p.N, func(c *Copy) { c.retryAfter(state, action) })
@@ -269,6 +269,8 @@ func (c *Copy) endWithLink(action settle.Action) {
 	case settle.ReportFailed:
 		c.noteFailure(int(c.n), nil)
 		report(c.lostWithLink())
+	case settle.DeadLetter:
+		c.returnEnded(s.peer.believed(s.outcome()))
 	default:
 		report(s.peer.believed(s.outcome()))
 	}
@@ -276,8 +278,12 @@ func (c *Copy) endWithLink(action settle.Action) {
 
 // retryAfter begins the retry that settle.OnDisposition has decided.
 func (c *Copy) retryAfter(outcome messaging.DeliveryState, action settle.Action) {
-	if action == settle.RetryOthers {
-		c.retryOthers(outcome)
+	switch action {
+	case settle.RetryOthers:
+		c.retryOthers(outcome, false)
+		return
+	case settle.DeadLetter:
+		c.returnEnded(outcome)
 		return
 	}
 	s, o, failed := c.to, c.outlet, settle.CountsAsAttempt(outcome)
@@ -301,15 +307,17 @@ func (c *Copy) retryAtAddress(failed bool) {
 // retryFailed gives the messages of a lost receiver to their address again.
 func (c *Copy) retryFailed() {
 	defer c.outlet.beginReturn().endReturn()
-	s := c.to
+	s, sentAt := c.to, c.sentAt
 	for _, d := range c.retry(s.conn) {
 		d.failures++
 		d.returned = d.returned || d.Presettled() // it has given its place on the link back
-		d.addHistory(settle.History{Deliveries: 1})
+		past := settle.History{Deliveries: 1}
 		if s.crashed {
-			s.crashed = false // the later ones have only waited behind this one
-			d.addHistory(settle.History{Crashes: 1})
+			s.crashed, past.Crashes = false, 1 // the later ones have only waited behind this one
+		} else if d.job != notJob && s.exit == settle.ExitLost && !s.peer.Router {
+			past.Deliveries = 0
 		}
+		d.attempted().lost(past, sentAt)
 		d.address.Retry(d, s.conn)
 	}
 }

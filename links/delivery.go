@@ -153,6 +153,9 @@ func (d *Delivery) Release() {
 		d.from.jobs.Add(-int32(d.jobs))
 		d.jobs = 0
 	}
+	if d.attempts != nil && d.attempts.holdsPlace {
+		d.from.countDeparted(nil, 1, 0)
+	}
 	if d.parent != nil {
 		d.leaveParent()
 	} else if d.cutFrom != nil {

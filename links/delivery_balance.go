@@ -23,6 +23,7 @@ type booking struct {
 	cutOff        bool // the router has rejected it while it arrived; read only once it is aborted
 	upstream      upstreamCount
 	job           jobKind
+	deadLetter    bool
 }
 
 // An upstreamCount says what the previous router counts of a message.

@@ -149,7 +149,8 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 		return false
 	}
 	if d.rejectsFailures() && settle.IsFailure(&p.State) {
-		p = d.rejection(*p)
+		p = new(*p) // the rest of the range may be no jobs
+		p.State = d.Job().rejection(p.State)
 	}
 	r := d.from
 	unwanted := settle.IsUnmatched(&p.State) && !r.peer.Filters

@@ -94,7 +94,11 @@ func (c *Copy) noteFailure(n int, outcome *messaging.DeliveryState) {
 		return
 	}
 	address, ledger := s.info.accountedAddress(), LedgerOf(s.conn)
-	s.failures.Note(s.conn, address, n, outcome, c.d.header.DeliveryCount+c.d.failures)
+	repeats := c.d.header.DeliveryCount + c.d.failures
+	if c.d.job != notJob { // a retry may still succeed, and a work queue reports its poison messages when it gives them up
+		repeats = 0
+	}
+	s.failures.Note(s.conn, address, n, outcome, repeats)
 	if outcome != nil || s.Counters.Accepted > 0 || c.accepted || ledger == nil {
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/links/internal/retry"
 	"sluice/links/internal/settle"
 )
 
@@ -39,23 +40,70 @@ func (d *Delivery) MarkJob(ordered bool) {
 
 func (d *Delivery) rejectsFailures() bool { return d.job != notJob && !d.from.peer.Router && !d.isCopy }
 
-// rejection returns the disposition that a client gets in place of a failure.
-func (d *Delivery) rejection(p transport.Disposition) *transport.Disposition {
-	condition, reason := condJobFailed, "no worker has processed the message, and the router cannot try again"
-	switch final := settle.RefusesForGood(p.State); {
-	case final && d.ttlEnded():
-		condition, reason = condJobExpired, "the ttl of the message ended before a worker had processed it"
-	case final:
-		reason = "a worker marked the message as undeliverable"
-	case d.Round() == RoundFinal && d.attempts.Crashes >= maxCrashes:
-		reason = "the message has used up its attempts: workers were lost repeatedly while they had it"
-	case d.Round() == RoundFinal:
-		reason = "the message has used up its attempts: workers released it, modified it or did not settle it in time"
-	case d.wasStream() && !d.Aborted():
-		reason = "the delivery failed, and the message was too large to keep for another attempt"
+// A job is the side of a Delivery that a work queue uses. It belongs to whoever alone has the delivery.
+type job struct{ d *Delivery }
+
+// Job returns the operations that a work queue needs.
+func (d *Delivery) Job() job { return job{d} }
+
+// IsOwn reports whether the message is a job, and this is its first router.
+func (j job) IsOwn() bool { return j.d.job != notJob && !j.d.relayed() && !j.d.isCopy }
+
+// IsRelayed reports whether the message is a job that another router has sent here.
+func (j job) IsRelayed() bool { return j.d.job != notJob && j.d.relayed() && !j.d.isCopy }
+
+// HoldPlace has a pre-settled job that has come back take the credit of its anonymous link again, until it ends. The marks
+// of an address do not hold such a link back.
+func (j job) HoldPlace() {
+	d := j.d
+	if d.from.anonymous && d.presettled == presettledHere && d.returned && !d.attempted().holdsPlace {
+		d.attempts.holdsPlace = true
+		d.from.open.Add(1)
 	}
-	p.State = messaging.Rejected(amqp.Errorf(condition, "%s", reason))
-	return &p
+}
+
+// reasonOf says why a job ends with an outcome. It is empty if the router could not try again.
+func (j job) reasonOf(outcome messaging.DeliveryState) retry.Reason {
+	switch t := j.d.attempts; {
+	case t != nil && t.reason != "":
+		return t.reason
+	case outcome.Kind == messaging.StateRejected:
+		return retry.Rejected
+	case !settle.RefusesForGood(outcome):
+		return ""
+	case j.d.ttlEnded():
+		return retry.Expired
+	}
+	return retry.Undeliverable
+}
+
+// Failure says why a job ends with an outcome, in words that complete "the job ...", and whether it was rejected.
+func (j job) Failure(outcome messaging.DeliveryState) (what string, rejected bool) {
+	switch reason := j.reasonOf(outcome); {
+	case reason == retry.Rejected:
+		return "was rejected", true
+	case reason == retry.Expired:
+		return "reached the end of its ttl before a worker had processed it", false
+	case reason == retry.Undeliverable:
+		return "was undeliverable at a worker", false
+	case reason == retry.Crashed:
+		return "used up its attempts (workers were lost repeatedly while they had it)", false
+	case reason == retry.Failed:
+		return "used up its attempts (workers released it, modified it or did not settle it in time)", false
+	case j.d.wasStream() && !j.d.Aborted():
+		return "failed, and was too large to keep for another attempt", false
+	}
+	return "was not processed, and the router could not try again", false
+}
+
+// rejection returns the outcome that a client gets in place of a failure.
+func (j job) rejection(failure messaging.DeliveryState) messaging.DeliveryState {
+	condition := condJobFailed
+	if j.reasonOf(failure) == retry.Expired {
+		condition = condJobExpired
+	}
+	what, _ := j.Failure(failure)
+	return messaging.Rejected(amqp.Errorf(condition, "the message %s", what))
 }
 
 // retriesTimeout reports whether the messages are tried again if their receiver takes too long.
@@ -77,6 +125,7 @@ type dueSet uint8
 
 const (
 	noneDue dueSet = iota
+	noJobs         // each message has a timeout of its own
 	oldestDue
 	allDue
 )
@@ -91,7 +140,7 @@ func (s *Sender) dueJobs(limit int64) (oldest amqp.DeliveryNumber, due dueSet) {
 		return false
 	})
 	if first == nil {
-		return 0, allDue // it has no jobs
+		return 0, noJobs
 	}
 	o := first.outlet
 	if o.jobClock == nil {

@@ -140,17 +140,17 @@ func (s *Sender) TimeOut(limit int64) (n int) {
 		s.Session().Dispose(amqp.RoleSender, id, k, true, state)
 		if retries {
 			c.noteFailure(k, &state)
-			c.part(id, k, func(c *Copy) { c.retryOthers(state) })
+			c.part(id, k, func(c *Copy) { c.retryOthers(state, id != oldest) })
 		} else {
 			c.part(id, k, func(c *Copy) { c.settle(&state) })
 		}
 		return true
 	}
-	switch due {
-	case allDue:
-		s.Session().SentOn(s, timeOut)
-	case oldestDue:
+	if due >= oldestDue {
 		s.Session().SentIn(oldest, oldest, timeOut)
+	}
+	if due == allDue || due == noJobs {
+		s.Session().SentOn(s, timeOut)
 	}
 	s.Counters.TimedOut += uint64(n)
 	return n

@@ -94,13 +94,12 @@ func (c *Copy) keepWritten() {
 // comeBack gives the messages of the copy to their address again.
 func (c *Copy) comeBack(outcome messaging.DeliveryState) {
 	defer c.outlet.beginReturn().endReturn()
-	by, hop := c.to.conn, !c.returns()
+	by, hop, sentAt := c.to.conn, !c.returns(), c.sentAt
 	_, past := settle.CutHistory(outcome)
-	if outcome.Kind == messaging.StateModified && c.keep == KeepForRefusal {
-		past.Deliveries = max(past.Deliveries, 1) // an older router does not count
-	}
 	for _, d := range c.takeBack(settle.CountsAsAttempt(outcome)) {
-		d.addHistory(past)
+		if outcome.Kind == messaging.StateModified {
+			d.attempted().lost(past, sentAt)
+		}
 		d.HopReturned = d.HopReturned || hop
 		if hop && d.AwaitsBroker() {
 			d.returnsLeft--

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sluice/amqp/clock"
+	"sluice/amqp/messaging"
 	"sluice/links/internal/settle"
 )
 
@@ -45,13 +46,14 @@ func (c *Copy) outgoing() settle.Outgoing {
 	}
 }
 
-func (c *Copy) disposition() settle.Disposition {
+func (c *Copy) disposition(state messaging.DeliveryState) settle.Disposition {
 	d, s := c.d, c.to
 	return settle.Disposition{
 		Outgoing:      c.outgoing(),
 		SenderSettled: d.Settled(),
 		AwaitsBroker:  s.peer.Router && d.AwaitsBroker(),
 		Job:           d.job != notJob,
+		DeadLetters:   d.job != notJob && settle.RefusesForGood(state) && c.deadLetters(),
 		LastRollback:  d.failures+1 >= maxRollbacks,
 		LinkGone:      s.gone,
 		Closing:       s.conn.Quirks().QpidJMS && s.credit.Left() == 0,
@@ -65,6 +67,7 @@ func (c *Copy) linkEnd(exit settle.Exit) settle.LinkEnd {
 		Exit:         exit,
 		Fanout:       c.multi,
 		Complete:     c.d.Complete(),
+		DeadLetters:  exit == settle.ExitFinal && c.deadLetters(),
 		EdgeDetached: s.retired && s.reports && s.ep.Asked(),
 	}
 }

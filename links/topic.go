@@ -71,7 +71,10 @@ func (d *Delivery) Topic() string {
 }
 
 // DropTopicClaim removes the topic annotation from a single message.
-func (d *Delivery) DropTopicClaim() {
+func (d *Delivery) DropTopicClaim() { d.dropAnnotations(topicAnnotation) }
+
+// dropAnnotations copies the sender's message-annotations of a single message to notes.mixed, without those that have these keys.
+func (d *Delivery) dropAnnotations(keys ...string) {
 	n := &d.notes
 	entries := n.mixed
 	if entries == nil {
@@ -85,8 +88,11 @@ func (d *Delivery) DropTopicClaim() {
 			return
 		}
 		// Only a constructor and a size stand in front of the name, whichever encoding it has.
-		head, is := bytes.CutSuffix(entries[:value], []byte(topicAnnotation))
-		if !is || len(head) == 0 || int(head[len(head)-1]) != len(topicAnnotation) {
+		named := func(key string) bool {
+			head, is := bytes.CutSuffix(entries[:value], []byte(key))
+			return is && len(head) > 0 && int(head[len(head)-1]) == len(key)
+		}
+		if !slices.ContainsFunc(keys, named) {
 			n.mixed, n.items = append(n.mixed, entries[:next]...), n.items+2
 		}
 		entries = entries[next:]

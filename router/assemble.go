@@ -22,6 +22,7 @@ import (
 	"sluice/router/control/web"
 	"sluice/router/exchange"
 	"sluice/router/forward"
+	"sluice/router/internal/assembly/failedjobs"
 	"sluice/router/internal/assembly/meshconfig"
 	"sluice/router/internal/assembly/server"
 	"sluice/router/internal/base/quota"
@@ -56,7 +57,15 @@ func (r *Router) assemble(o Options) error {
 	})
 	shared.Table.Stalled = r.warnStalled
 	released := releaseWarner(r.log, r.Ready)
-	shared.Table.Configure(func(s *forward.ActiveSet) { s.Released = released })
+	failed := &failedjobs.Handler{
+		Table: shared.Table, Treatment: r.rules.Of, Ready: r.Ready,
+		IsTenant: func(vhost string) bool { // by its own name, and not by an alias
+			rules := r.vhosts.PolicyKeeper().Rules()
+			return rules.IsTenant(vhost) && rules.Decide(policy.Caller{Vhost: vhost}).Vhost == vhost
+		},
+		Log: core.Sample(o.Logs.Throttle(logging.RouterCore, "job given up")),
+	}
+	shared.Table.Configure(func(s *forward.ActiveSet) { s.Released, s.FailedJobs = released, failed })
 	shared.Table.AutoLinked, shared.Routes.AutoLinkChanged = shared.Routes.AutoLinked, shared.Table.Changes().AutoLinkChanged
 	r.reattach = reattach.New(shared.Table, r.rules, reattaching{r}, core)
 	r.store.Changed = func() {

@@ -28,6 +28,8 @@ type ActiveSet struct {
 	Unattended *atomic.Int32
 	// Released, if not nil, hears of a plain address that has released a client's messages for lack of a receiver.
 	Released func(address string)
+	// FailedJobs, if not nil, finds dead-letter addresses, and hears of the jobs that are given up.
+	FailedJobs failedJobs
 
 	mu   lock.Mutex[ActiveSet]
 	list []*Address

@@ -20,8 +20,7 @@ import (
 //
 // The address owns the lock, and passes events between its parts, which own the state.
 type Address struct {
-	Key   string
-	known string // what other routers call it
+	Key string
 	Treatment
 	Stats Stats
 	hooks Hooks
@@ -66,7 +65,7 @@ var _ interface {
 // NewAddress returns an address without links.
 func NewAddress(key string, t Treatment, h Hooks) *Address {
 	name, _ := address.ParseKey(key)
-	a := &Address{Key: key, known: name.Known(), Treatment: t, hooks: h}
+	a := &Address{Key: key, Treatment: t, hooks: h}
 	a.dests.distribution = t.Distribution
 	switch {
 	case t.Distribution == Multicast:
@@ -145,7 +144,7 @@ func (a *Address) admit(batch []*links.Delivery, filters *evaluation, by *transp
 	if filters != nil {
 		batch, freed = filters.apply(a, batch, by)
 	}
-	if len(a.dests.list) == 0 && !a.WorkQueue && !a.handsOver() {
+	if len(a.dests.list) == 0 && !a.keepsJobsLocked() && !a.handsOver() {
 		return batch
 	}
 	a.activate()
@@ -246,6 +245,8 @@ func (a *Address) match(by *transport.Conn) {
 			}
 			if !(anycast{}).step(a, q, by) {
 				a.waits.pass(q)
+			} else if a.RetrySeconds > 0 {
+				a.waits.tookTurn(q)
 			}
 		}
 		if a.flush(by) {
@@ -292,6 +293,12 @@ func (a *Address) class() address.Class { return address.Class(a.Key[0]) }
 // name is that of a mobile address, without its class and phase.
 func (a *Address) name() string { return a.Key[2:] }
 
+// knownName is what other routers call the address with this key.
+func knownName(key string) string {
+	name, _ := address.ParseKey(key)
+	return name.Known()
+}
+
 // phase is that of the address, as in its key; '0' for one without.
 func (a *Address) phase() byte {
 	if a.class() == address.Mobile {
@@ -308,6 +315,10 @@ func (a *Address) Kept(n int64) { a.retained.Add(n) }
 
 // Expired implements links.Address.
 func (a *Address) Expired(d *links.Delivery, n int) {
+	if d.Job().IsRelayed() && a.Control().Treatment().DeadLetter != "" { // its first router makes it a dead letter
+		a.Stats.current().GivenBack.Add(uint64(n))
+		return
+	}
 	a.undelivered(d, n, DropExpired)
 }
 

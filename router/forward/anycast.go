@@ -89,7 +89,7 @@ func (x anycast) choose(a *Address, q *queue, d *links.Delivery, by *transport.C
 		return nil
 	}
 	a.remote.reserve(q, by)
-	if a.Distribution == Closest && (len(a.dests.list) != 1 || !a.remote.hasEdges()) { // a sole edge router takes bursts
+	if a.dests.onlyNearest(q) && (len(a.dests.list) != 1 || !a.remote.hasEdges()) { // a sole edge router takes bursts
 		return a.dests.closest(q, d, a.remote)
 	}
 	return a.dests.balanced(q, d, a.remote)

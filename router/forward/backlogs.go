@@ -32,6 +32,9 @@ func (s *Destination) backlog() Backlog {
 	b := Backlog{Link: s.Link(), Waiting: s.queue.len(), Unsettled: int(int32(s.Load())), Done: s.Done()}
 	if !a.multicasts() { // workers share one backlog
 		b.Waiting = int(a.waits.count)
+		for _, q := range a.waits.others {
+			b.Waiting -= q.len() - q.offered()
+		}
 		for next = range a.queues {
 			break
 		}

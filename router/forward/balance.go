@@ -35,7 +35,7 @@ func (a *Address) balance(r *links.Receiver, d *links.Delivery) *links.Balance {
 	case a.unlinked():
 		return ledger.Topics()
 	case a.class() == address.Mobile:
-		return a.acquireBalance(ledger, a.known)
+		return a.acquireBalance(ledger, knownName(a.Key))
 	case r.Anonymous():
 		return a.acquireBalance(ledger, string(d.To()))
 	}

@@ -41,6 +41,11 @@ func (p *destinations) closest(q *queue, d *links.Delivery, c *remoteCredit) (be
 	return p.chose(best, c)
 }
 
+// onlyNearest reports whether the messages of q wait for the nearest destinations. One that they have refused does not.
+func (p *destinations) onlyNearest(q *queue) bool {
+	return p.distribution == Closest && q.round != links.RoundOpen
+}
+
 // evenRow is how many of n messages each of so many destinations gets in a row, if all get as many
 // in the end.
 func evenRow(n, destinations int) int {

@@ -19,7 +19,7 @@ const discoveryTimeout = int64(2 * time.Second)
 // no receivers. That makes the wait longer, so it is only for messages that would miss a receiver, or if the answer is required.
 func (a *Address) discover(required bool) {
 	beyond := a.hooks.Beyond
-	if beyond == nil || a.senders.discovered || a.known == address.Management {
+	if beyond == nil || a.senders.discovered || knownName(a.Key) == address.Management {
 		return
 	}
 	wouldMiss := a.multicasts() || a.Fallback || a.Release || a.resolves()

@@ -92,7 +92,7 @@ func (e *edgeQueues) touch(q *queue) {
 }
 
 // competes reports whether something waits in the queue, or at the source whose request it is.
-func (q *queue) competes() bool { return q.count > 0 || q.isRequest() && q.source.requesting }
+func (q *queue) competes() bool { return q.offered() > 0 || q.isRequest() && q.source.requesting }
 
 // update ranks the queues that have changed.
 func (e *edgeQueues) update() {

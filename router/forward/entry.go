@@ -88,7 +88,7 @@ type dropping struct {
 }
 
 // drop counts an entry that is in no queue, and gives it its outcome. It is called under no lock of the
-// address if the entry is a stream or on its way up, or the cause is causeNoReceiver.
+// address if the entry is a stream, a job or on its way up, or the cause is causeNoReceiver.
 func (a *Address) drop(e entry, why cause, by *transport.Conn) {
 	if why == causeNewFilter {
 		a.routeAgain(e, by, func() { a.enqueue([]*links.Delivery{e.d}, e.d.From().Conn()) })
@@ -109,7 +109,14 @@ func (a *Address) drop(e entry, why cause, by *transport.Conn) {
 		a.reroute([]*links.Delivery{e.d}, by)
 		return
 	}
+	isJob := e.kind == ownedEntry && why != causeAborted && e.d.Job().IsOwn()
+	if isJob && why == causeExpired && (deadLetters{a}).addExpired(e.d, by) {
+		return
+	}
 	outcome := a.countDrop(&e, why)
+	if isJob {
+		deadLetters{a}.countGivenUp(e.d, int(e.left), outcome)
+	}
 	switch e.kind {
 	case ownedEntry:
 		e.d.DropBy(by, outcome)
@@ -159,7 +166,7 @@ func (a *Address) countDrop(e *entry, why cause) messaging.DeliveryState {
 // dropLocked is drop under the lock of the address.
 func (a *Address) dropLocked(e entry, why cause, by *transport.Conn) {
 	mayReroute := why == causeNoReceiver || why == causeGone
-	if e.isStream() || mayReroute || a.takesUp(e.d) {
+	if e.isStream() || mayReroute || e.d.Job().IsOwn() || e.d.Job().IsRelayed() || a.takesUp(e.d) {
 		a.waits.dropLater(e, why)
 	} else {
 		a.drop(e, why, by)

@@ -30,8 +30,8 @@ func (a *Address) renewIndirectSender() {
 // sweepIndirectSender is called under the lock of the address, like endIndirectSender.
 func (a *Address) sweepIndirectSender() {
 	switch {
-	case a.waits.count > 0, a.WorkQueue && a.retained.Load() > 0:
-	case a.indirect > 1 && (a.dests.public > 0 || a.WorkQueue):
+	case a.waits.count > 0, a.keepsJobsLocked() && a.retained.Load() > 0:
+	case a.indirect > 1 && (a.dests.public > 0 || a.keepsJobsLocked()):
 		a.indirect--
 	default:
 		a.endIndirectSender()

@@ -14,6 +14,8 @@ func (x anycast) keep(a *Address, s *Destination, d *links.Delivery) links.Keep 
 	switch {
 	case a.WorkQueue && !d.From().Peer().Broker && (!d.Presettled() || s.Load() < maxKeptMessages):
 		return links.KeepForRefusal
+	case d.Job().IsDeadLetter() && s.Load() < maxKeptMessages:
+		return links.KeepForRefusal
 	case a.Redeliver && a.topic != nil && !d.Presettled() && d.Complete(): // a shared subscription
 		return links.KeepForRefusal
 	case a.Redeliver && !d.Presettled() && d.Complete(), s.KeepsForRollback(d):

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -49,6 +50,7 @@ const (
 // by ending.
 type lossRecord struct {
 	key         string
+	jobs        bool // the address is a work queue
 	count       atomic.Uint64
 	unevaluated atomic.Uint64
 	receivers   atomic.Uint64 // of a multicast address, that have missed messages
@@ -57,7 +59,7 @@ type lossRecord struct {
 	listed      atomic.Bool  // in Topics.losses
 }
 
-// A Loss is what a subscription has lost at this router.
+// A Loss is what a subscription or work queue has lost at this router.
 type Loss struct {
 	Key   string // of its address
 	Count uint64
@@ -66,9 +68,10 @@ type Loss struct {
 	// Receivers is how many of a multicast address have missed messages. Count includes the copy of each.
 	Receivers uint64
 	Cause     string // of the last one; it completes "the last one ..."
+	Jobs      bool   // they are jobs that a work queue has given up
 }
 
-// RecentLosses returns the subscriptions that have lost messages in the last ten minutes.
+// RecentLosses returns the subscriptions and work queues that have lost messages in the last ten minutes.
 func (t *Topics) RecentLosses() (list []Loss) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -76,7 +79,7 @@ func (t *Topics) RecentLosses() (list []Loss) {
 		if clock.Now()-r.lastAt.Load() >= lossMemory {
 			t.forgetLoss(r)
 		} else if cause, ok := r.cause.Load().(lossCause); ok {
-			list = append(list, Loss{r.key, r.count.Load(), r.unevaluated.Load(), r.receivers.Load(), string(cause)})
+			list = append(list, Loss{r.key, r.count.Load(), r.unevaluated.Load(), r.receivers.Load(), string(cause), r.jobs})
 		}
 	}
 	return list
@@ -88,16 +91,13 @@ func (t *Topics) forgetLoss(r *lossRecord) {
 	delete(t.losses, r.key)
 }
 
-// listLoss returns the record of an address, which is among the recent ones from now on.
-func (t *topicState) listLoss(key string) *lossRecord {
+// listLoss returns the record of an address, which is among the recent ones from now on. That is r unless one is listed.
+func (t *Topics) listLoss(r *lossRecord) *lossRecord {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	r := t.losses[key]
-	if r == nil {
-		r = t.lost.Load()
-		if r == nil {
-			r = &lossRecord{key: key}
-		}
+	if listed := t.losses[r.key]; listed != nil {
+		r = listed
+	} else {
 		if t.losses == nil {
 			t.losses = make(map[string]*lossRecord)
 		}
@@ -107,12 +107,26 @@ func (t *topicState) listLoss(key string) *lossRecord {
 			}
 			t.forgetLoss(other)
 		}
-		t.losses[key] = r
+		t.losses[r.key] = r
 	}
 	r.lastAt.Store(clock.Now())
 	r.listed.Store(true)
-	t.lost.Store(r)
 	return r
+}
+
+// CountGivenUp lists n jobs of a work queue among the recent losses. What is as Loss.Cause.
+func (t *Topics) CountGivenUp(key string, n int, what string) {
+	t.mu.RLock()
+	r := t.losses[key]
+	if r != nil {
+		r.lastAt.Store(clock.Now())
+	}
+	t.mu.RUnlock()
+	if r == nil {
+		r = t.listLoss(&lossRecord{key: key, jobs: true})
+	}
+	r.count.Add(uint64(n))
+	r.cause.Store(lossCause(what))
 }
 
 // countLoss counts n messages that the subscriptions of a topic or hidden address have lost.
@@ -137,7 +151,8 @@ func (a *Address) countUnevaluated(n int, why lossCause) {
 func (t *topicState) noteLoss(key string, n int, why lossCause) *lossRecord {
 	r := t.lost.Load()
 	if r == nil || !r.listed.Load() {
-		r = t.listLoss(key)
+		r = t.listLoss(cmp.Or(r, &lossRecord{key: key}))
+		t.lost.Store(r)
 	}
 	r.lastAt.Store(clock.Now())
 	r.cause.Store(why)
@@ -215,6 +230,10 @@ func (s addressed) CountMissed(d *links.Delivery, n int, outcome messaging.Deliv
 		why = lossFailed
 	}
 	switch {
+	case d.Job().IsOwn():
+		if !final || outcome.Kind != messaging.StateRejected {
+			deadLetters{a}.countGivenUp(d, n, outcome)
+		}
 	case a.isShared() && !d.FromInterior():
 		a.countLoss(n, why)
 	case !final && !s.isClient() && (d.Audience == links.Delegated || a.takesUp(d)):

@@ -116,7 +116,7 @@ func (x anycast) address(a *Address, s *Destination, c *links.Copy, paid bool, b
 	case settled:
 		prefix = p.settledOnTrust
 	}
-	c.SendTo(prefix, a.known, paid)
+	c.SendTo(prefix, knownName(a.Key), paid)
 	a.remote.sentByName(c.Len(), by)
 }
 

@@ -94,6 +94,6 @@ func (p *dispatcher) addMatched(s *subscriber, d *links.Delivery) {
 
 // redirect addresses the present message to subscriptions, of which s is one.
 func (p *publication) redirect(d *links.Delivery, s *subscriber) {
-	d.Redirect(s.a.known, p.name)
+	d.Redirect(knownName(s.a.Key), p.name)
 	d.Origin, d.Here = 0, p.standIn
 }

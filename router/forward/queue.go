@@ -16,7 +16,7 @@ import (
 //   - Those that another sluice router has sent to this one go only to receivers here.
 //   - A stream that has passed the turnstile goes to no router that takes part in ordering.
 //   - What a next hop has returned goes to none again.
-//   - What workers of a shared subscription have refused goes to others first (rounds.go).
+//   - What workers have refused goes to others first (rounds.go).
 //
 // Messages that wait for filters have queues of their own (filter_backlog.go).
 type queue struct {
@@ -36,6 +36,7 @@ type queueFlags uint8
 const (
 	queueStuck   queueFlags = 1 << iota // no destination takes the next one in this round of matching
 	queueRelayed                        // a sluice router sends the deliveries by next hops
+	queueHadTurn                        // see tookTurn
 )
 
 func (q *queue) stuck() bool   { return q.flags&queueStuck != 0 }

@@ -19,7 +19,7 @@ func (c control) SetLimits(t Treatment) {
 		return
 	}
 	// Field by field, because the constant ones are read without the lock.
-	a.Priority, a.Redeliver = t.Priority, t.Redeliver
+	a.Priority, a.Redeliver, a.RetrySeconds, a.DeadLetter = t.Priority, t.Redeliver, t.RetrySeconds, t.DeadLetter
 	a.HighBytes, a.LowBytes, a.HighCount, a.LowCount = t.HighBytes, t.LowBytes, t.HighCount, t.LowCount
 	a.UnsettledTimeout, a.Patience, a.StallTimeout = t.UnsettledTimeout, t.Patience, t.StallTimeout
 	if a.Default != t.Default || a.Release != t.Release {

@@ -77,7 +77,11 @@ func (a *Address) lose(d *links.Delivery, by *transport.Conn) {
 	case !d.Settled() && a.gone():
 		d.DropBy(by, a.Stats.countGone(d, d.Left()))
 	default:
-		a.suggestWorkQueue(d)
+		if d.Job().IsOwn() {
+			deadLetters{a}.countGivenUp(d, d.Left(), d.Undelivered())
+		} else {
+			a.suggestWorkQueue(d)
+		}
 		a.countDropped(d, d.Left(), causeNoReceiver)
 		a.undelivered(d, d.Left(), DropNoDestination)
 		d.DropBy(by, d.Undelivered())

@@ -22,7 +22,9 @@ func (a *Address) takeBack(s *Destination, unsent links.Unsent, by *transport.Co
 
 // Retry implements links.Address.
 func (a *Address) Retry(d *links.Delivery, by *transport.Conn) {
-	a.Stats.Redelivered.Add(1)
+	if d.Round() != links.RoundFinal {
+		a.Stats.Redelivered.Add(1)
+	}
 	a.again(d, by)
 }
 
@@ -57,7 +59,8 @@ func (a *Address) again(d *links.Delivery, by *transport.Conn) {
 	a.mu.Lock()
 	a.streams.cameBack(d)
 	a.enterJobLocked(d) // the setting may be new
-	a.review(d, false, by)
+	d.Job().Review(a.dests.workers(a.queueOf(d)), false, a.retryPeriod())
+	a.requeueReviewedLocked([]entry{newEntry(d)}, by)
 	a.rematch(by)
 	a.unlock(by)
 }
@@ -75,7 +78,8 @@ func (a *Address) rematch(by *transport.Conn) {
 		a.watermark(by)
 	}
 	dropIfNowhere := func(q *queue) {
-		if q.count > 0 && a.dests.nowhere(q) && !a.staysLocked(q.head()) {
+		mixed := a.keepsJobsLocked() && !a.WorkQueue // only the dead letters of a waypoint stay
+		if q.count > 0 && a.dests.nowhere(q) && (mixed || !a.staysLocked(q.head())) {
 			a.dropIf(q, causeNoReceiver, func(d *links.Delivery) bool { return !a.staysLocked(d) })
 			a.watermark(by) // the others have room
 		}

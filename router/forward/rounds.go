@@ -1,48 +1,100 @@
 package forward
 
 import (
+	"iter"
+	"sort"
+	"time"
+
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/internal/forwarding/absence"
 )
 
-// Messages that workers of a shared subscription have refused (links/attempts.go). They wait in queues of their
-// own, one for each state of their round, so that they hold up no others.
+// Messages that workers have refused (links/attempts.go). They wait in queues of their own, one for each state of their
+// round, so that they hold up no others.
 
 // avoids reports whether the next message of q may not go to s now, although it may later.
 func (q *queue) avoids(s *Destination) bool {
-	return q.round != links.RoundNone && (q.round == links.RoundPaused || q.head().RefusedBy(s.Outlet))
+	return q.round != links.RoundNone && (q.rests() || q.head().RefusedBy(s.Outlet))
 }
 
-// review brings the round of d up to date, and has it wait or drops it. D is in no queue.
-func (a *Address) review(d *links.Delivery, sweep bool, by *transport.Conn) {
-	workers := func(yield func(*links.Outlet) bool) {
-		q := a.queueOf(d)
-		for _, s := range a.dests.list {
-			if q.may(s) && !yield(s.Outlet) {
+// rests reports whether the messages of q are for no worker now.
+func (q *queue) rests() bool { return q.round == links.RoundPaused || q.round == links.RoundFinal }
+
+// offered is how many messages of q wait for a worker.
+func (q *queue) offered() int {
+	if q.rests() {
+		return 0
+	}
+	return int(q.count)
+}
+
+// tookTurn has jobs that are due again alternate with the others. If they went first, a few that fail slowly would keep the
+// workers busy for the whole retry period.
+func (w *waiting) tookTurn(q *queue) {
+	for _, o := range w.others {
+		o.flags &^= queueHadTurn
+	}
+	q.flags |= queueHadTurn
+}
+
+// workers goes through the outlets that the messages of q may go to. A vacancy has no worker to wait for.
+func (p *destinations) workers(q *queue) iter.Seq[*links.Outlet] {
+	return func(yield func(*links.Outlet) bool) {
+		for _, s := range p.list {
+			if q.may(s) && !s.vacant() && !yield(s.Outlet) {
 				return
 			}
 		}
 	}
-	switch {
-	case d.Review(workers, sweep) != links.RoundFinal:
-		a.requeue([]entry{newEntry(d)}, a.queueOf, by)
-	case d.FromInterior():
-		a.waits.dropLater(newEntry(d), causeReturned)
-	default:
-		a.waits.dropLater(newEntry(d), causeRefused)
-	}
 }
 
-// sweepRounds reviews the messages that have been refused, and reports whether there are any.
-func (a *Address) sweepRounds() bool {
-	var refused []*links.Delivery
-	for _, q := range a.waits.others {
-		for q.round != links.RoundNone && q.count > 0 {
-			refused = append(refused, a.waits.pop(q, a.remote).d)
+// retryPeriod is how long a failing job is tried. The only jobs at a waypoint are dead letters, which wait for its broker.
+func (t *Treatment) retryPeriod() time.Duration {
+	if t.Ingress != t.Egress {
+		return absence.Forever
+	}
+	return time.Duration(t.RetrySeconds) * time.Second
+}
+
+// sweepRounds reviews the messages that have been refused, and reports whether there are any. It takes those out of their
+// queues whose state has changed, and returns them in order.
+func (w *waiting) sweepRounds(dests *destinations, period time.Duration, c *remoteCredit) (changed []entry, refused bool) {
+	for _, q := range w.others {
+		if q.count == 0 || q.round != links.RoundOpen && q.round != links.RoundPaused {
+			continue
+		}
+		refused = true
+		workers := dests.workers(q)
+		q.entries.Remove(func(e *entry) bool {
+			leaves := e.d.Job().Review(workers, true, period) != q.round
+			if leaves {
+				w.left(q, e, c)
+				changed = append(changed, *e)
+			}
+			return leaves
+		})
+	}
+	sort.SliceStable(changed, func(i, j int) bool { return changed[i].d.Before(changed[j].d) })
+	return changed, refused
+}
+
+// requeueReviewedLocked has messages that are in no queue wait again, unless their last round has ended.
+func (a *Address) requeueReviewedLocked(reviewed []entry, by *transport.Conn) {
+	back, letters := reviewed[:0], deadLetters{a}
+	for _, e := range reviewed {
+		switch {
+		case e.d.Round() != links.RoundFinal:
+			if back = append(back, e); a.RetrySeconds > 0 {
+				e.d.Job().HoldPlace()
+			}
+		case e.d.FromInterior():
+			a.waits.dropLater(e, causeReturned)
+		case letters.takesLocked(e.d):
+			letters.addLocked(e.d, by)
+		default:
+			a.waits.dropLater(e, causeRefused)
 		}
 	}
-	for i := len(refused) - 1; i >= 0; i-- { // each goes to the front
-		a.review(refused[i], true, nil)
-	}
-	return len(refused) > 0
+	a.requeue(back, a.queueOf, by)
 }

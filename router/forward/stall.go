@@ -80,7 +80,7 @@ func (a *Address) abortIfStalled(u links.Upload, now int64) {
 }
 
 func (a *Address) reportAbort(u links.Upload) {
-	name := a.known
+	name := knownName(a.Key)
 	if s := a.subscriber(); s != nil {
 		name = s.spec.Source()
 	}

@@ -44,6 +44,10 @@ type Treatment struct {
 	WorkQueue bool
 	// SingleActive gives all messages to one receiver in the mesh. It comes with WorkQueue.
 	SingleActive bool
+	// RetrySeconds is how long a work queue tries a failing job at least.
+	RetrySeconds uint32
+	// DeadLetter is the address that gets the jobs which end without being done; empty for none.
+	DeadLetter string
 
 	Priority int // overrides that of messages; -1 for none
 

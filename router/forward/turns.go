@@ -105,6 +105,12 @@ func before(q, o *queue, c *remoteCredit) bool {
 	if own, other := q.urgency(), o.urgency(); own != other {
 		return own > other
 	}
+	switch due := links.RoundDue; {
+	case q.round == due && o.round != due:
+		return q.flags&queueHadTurn == 0
+	case o.round == due && q.round != due:
+		return o.flags&queueHadTurn != 0
+	}
 	if first, differ := c.turns(q, o); differ {
 		return first
 	}

@@ -109,6 +109,9 @@ func (w *waiting) putBack(q *queue, back []entry, priority uint8, c *remoteCredi
 		priority = max(priority, q.priority())
 	}
 	q.entries.PutBack(priority, back, func(e, other *entry) bool {
+		if q.round == links.RoundDue { // behind those that were due earlier
+			return false
+		}
 		if w.fanOut == nil {
 			return other.kind == shareEntry || e.d.Before(other.d)
 		}

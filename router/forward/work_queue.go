@@ -32,13 +32,18 @@ func (a *Address) ensureWorkersLocked() *workers {
 	return a.workers
 }
 
+// keepsJobsLocked reports whether the address is a work queue, or a waypoint that has dead letters.
+func (a *Address) keepsJobsLocked() bool {
+	return a.WorkQueue || a.Ingress != a.Egress && a.workers != nil && a.workers.lingers
+}
+
 // enterJobLocked marks a message that comes, or comes back, if this is a work queue. A broker deals with failures itself.
 func (a *Address) enterJobLocked(d *links.Delivery) {
-	if !a.WorkQueue || d.From().Peer().Broker {
+	if !a.WorkQueue && !d.Job().IsDeadLetter() || d.From().Peer().Broker {
 		return
 	}
 	d.MarkJob(a.SingleActive)
-	if a.hooks.Beyond != nil && !d.From().Peer().Router {
+	if a.hooks.Beyond != nil && (!d.From().Peer().Router || d.Job().IsDeadLetter()) {
 		a.renewIndirectSender()
 	}
 }
@@ -47,6 +52,8 @@ func (a *Address) enterJobLocked(d *links.Delivery) {
 func (a *Address) staysLocked(d *links.Delivery) bool {
 	m, link := absence.FromRouter, a.remote.sourceOf(d.Provenance)
 	switch from := d.From().Peer(); {
+	case d.Job().IsDeadLetter():
+		return a.keepsJobsLocked()
 	case from.Broker, link != nil && link.Stored:
 		m = absence.Dispensable
 	case !from.Router:

@@ -74,6 +74,7 @@ func (m *mixed) checkProblems() {
 		"address-drift":       m.reloads || m.hasBroker(), // which give rules and link routes to only some routers
 		"flapping-connection": m.hasBroker(),              // the depot restarts
 		"unconfined-tenant":   m.policy,                   // which admits every user to every vhost
+		"given-up-jobs":       m.deadLetters,
 		"subscription-loss":   m.refusals || m.ttl || m.departures || m.coverage[excusedMessages+": patience"] > 0,
 	}
 	m.coverage["runs checked for false alarms"]++

@@ -72,6 +72,7 @@ func (p *plan) features() []feature {
 		{"reattaches", &p.reattaches, 16},
 		{"work-queue", &p.workQueue, 50},
 		{"single-active", &p.singleActive, 50},
+		{"dead-letters", &p.deadLetters, 50},
 		{"late-workers", &p.lateWorkers, 33},
 		{"backlogs", &p.backlogs, 50},
 	}

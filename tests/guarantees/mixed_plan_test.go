@@ -155,7 +155,7 @@ type plan struct {
 	policy, tenants, memoryLimit, heartbeats                                         bool
 	aborts, secondSettlement, lateReplies, ignoredOutcomes, busyWorkers, lateWorkers bool
 	frameworks, reattaches                                                           bool // see mixed_applications_test.go
-	workQueue, singleActive                                                          bool // see crew
+	workQueue, singleActive, deadLetters                                             bool // see crew
 }
 
 func (p *plan) hasBroker() bool {
@@ -165,6 +165,9 @@ func (p *plan) hasBroker() bool {
 // options configures a router. The exchange and the broker are at A.
 func (p *plan) options(id string) bubble.Options {
 	o := path{}.options()
+	if p.deadLetters {
+		withDeadLetters(&o)
+	}
 	rule := func(prefix string, set func(*config.Address)) {
 		a := config.DefaultAddress()
 		a.Prefix = prefix

@@ -20,7 +20,7 @@ type crew struct {
 }
 
 func (m *mixed) startCrews() {
-	for address, on := range map[string]bool{tasks: m.workQueue, serial: m.singleActive} {
+	for address, on := range map[string]bool{tasks: m.workQueue, serial: m.singleActive, retried: m.deadLetters} {
 		if on {
 			ledger := &run{T: m.T, violations: m.violations, start: m.start, quiet: true}
 			m.crews = append(m.crews, &crew{&probe{m: m, ledger: ledger}, address, m.random(address)})
@@ -41,6 +41,9 @@ func (c *crew) hire() {
 	w := c.receive(site{router: at}, c.address, pick(c.rng, []int{1, 5, 100}))
 	w.jobTime = pick(c.rng, []time.Duration{0, tick})
 	w.decide = func() messaging.DeliveryState {
+		if job := w.pending[0].message; c.isHopeless(job) {
+			return []messaging.DeliveryState{deliveryFailed, badInput, messaging.Modified(true, true, nil)}[job.number%3]
+		}
 		if c.rng.IntN(20) == 0 {
 			return pick(c.rng, []messaging.DeliveryState{messaging.Released, messaging.Modified(true, false, nil)})
 		}
@@ -50,7 +53,13 @@ func (c *crew) hire() {
 	if c.address == serial {
 		c.ledger.watchOrder(w, c.unsettled)
 	}
+	if c.address == retried {
+		c.receive(site{router: pick(c.rng, m.live)}, dead, pick(c.rng, []int{1, 100}))
+	}
 }
+
+// isHopeless reports whether every worker fails a job, which has to become a dead letter.
+func (c *crew) isHopeless(job *message) bool { return c.address == retried && job.number%7 == 1 }
 
 // unsettled reports whether the routers may lately have disagreed.
 func (c *crew) unsettled() bool {
@@ -78,14 +87,20 @@ func (c *crew) submit() {
 	if c.rng.IntN(12) == 0 {
 		sendTo(s, 1, 160<<10, c.address)
 	}
+	if c.address == retried && c.rng.IntN(3) == 0 {
+		s.enqueue(3, traits{target: c.address, ttl: tick}.template(100, true))
+	}
 	sendTo(s, 1+c.rng.IntN(12), 100, c.address)
 }
 
 // lacks says what is wrong with a job, if anything.
 func (c *crew) lacks(job *message) string {
 	done := slices.ContainsFunc(job.verdicts, func(v verdict) bool { return v.outcome == messaging.StateAccepted })
-	hopeless := len(job.receivers) >= 5
+	hopeless := len(job.receivers) >= 5 && c.address != retried
+	deadLetter := slices.ContainsFunc(job.receivers, func(w *worker) bool { return w.source.Address == dead })
 	switch {
+	case deadLetter && !c.isHopeless(job) && job.ttl == 0:
+		return fmt.Sprintf("is a dead letter after %d attempts", len(job.receivers)-1)
 	case job.outcome == messaging.StateAccepted && done:
 	case job.outcome == messaging.StateRejected && hopeless && bytes.Contains(job.outcomeRaw, []byte("attempts")):
 	case job.hasOutcome:

@@ -28,6 +28,7 @@ var addressKinds = []addressKind{
 	{name: "closest", target: "near", source: "near"},
 	{name: "work-queue", target: tasks, source: tasks, workQueue: true},
 	{name: "single-active", target: serial, source: serial, workQueue: true},
+	{name: "dead-letters", target: retried, source: retried, workQueue: true},
 	{name: "multicast", target: topic, source: topic, sibling: topic, fansOut: true},
 	{name: "topic", target: event, source: event, sibling: event, fansOut: true},
 	{name: "wildcard-1", target: event, source: events + "/#", fansOut: true},
@@ -54,6 +55,7 @@ func withAddressKinds(patience time.Duration) func(*bubble.Options) {
 		closest.Prefix, closest.Distribution = "near", config.Closest
 		alarms.Prefix, alarms.Distribution, alarms.Fallback = "alarms", config.Multicast, true
 		o.Addresses = append(o.Addresses, closest, alarms)
+		withDeadLetters(o)
 		for i := range o.Addresses {
 			a := &o.Addresses[i]
 			a.WaitingHighBytes, a.WaitingLowBytes, a.MulticastPatience = highMark, highMark/2, patience
@@ -81,6 +83,7 @@ type fixture struct {
 
 	slow       *consumer
 	healthy    *worker // nil if the kind has no sibling
+	reader     *worker // of dead letters; nil if the kind has none
 	baseMemory int64
 
 	// With a place.
@@ -246,7 +249,7 @@ func (f *fixture) wantOutcomes(b batch, outcomes ...messaging.StateKind) {
 
 // missedOutcome is the outcome of a message that expires or is skipped at the slow receiver.
 func (f *fixture) missedOutcome() messaging.StateKind {
-	if f.healthy != nil || f.exchange {
+	if f.healthy != nil || f.exchange || f.reader != nil {
 		return messaging.StateAccepted
 	}
 	if f.workQueue {

@@ -144,7 +144,10 @@ func waitingCharged(f *fixture) {
 // takes no notice (monitoring.md#sluicemessageslost).
 func (f *fixture) wantDropped(n int) {
 	f.Helper()
-	if !f.presettled && !f.jms {
+	if f.reader != nil && len(f.reader.received) != n {
+		f.Errorf("%d messages are dead letters, want %d", len(f.reader.received), n)
+	}
+	if !f.presettled && !f.jms || f.reader != nil {
 		n = 0
 	}
 	if got := f.tally().dropped; got != n {

@@ -308,9 +308,10 @@ func (f *fixture) readyWorker(source string) *worker {
 }
 
 func TestWorkQueue_BrokerGetsItsMessagesBack(t *testing.T) {
-	for _, address := range []string{tasks, serial} {
+	for _, address := range []string{tasks, serial, retried} {
 		for _, p := range placements {
 			p.configure = func(o *bubble.Options) {
+				withDeadLetters(o)
 				o.AutoLinks = []config.AutoLink{{Address: address, ContainerID: brokerID, In: true}}
 			}
 			t.Run(address+"/"+p.name, func(t *testing.T) {

@@ -249,6 +249,9 @@ func addressLine(a *config.Address) string {
 	} else if a.WorkQueue {
 		what = append(what, "a work queue")
 	}
+	if a.WorkQueue || a.SingleActive {
+		what = append(what, retriesText(a))
+	}
 	if a.Redeliver {
 		what = append(what, "redeliver")
 	}
@@ -262,6 +265,17 @@ func addressLine(a *config.Address) string {
 		what = append(what, "a slow receiver holds up others for at most "+a.MulticastPatience.Round(time.Second).String())
 	}
 	return a.Match.String() + ": " + strings.Join(what, ", ")
+}
+
+func retriesText(a *config.Address) string {
+	period, end := "about 4s (no retrySeconds)", "is rejected (no deadLetterAddress)"
+	if a.Retry > 0 {
+		period = a.Retry.String()
+	}
+	if a.DeadLetterAddress != "" {
+		end = fmt.Sprintf("goes to %q", a.DeadLetterAddress)
+	}
+	return "a failing job is tried for " + period + " and then " + end
 }
 
 func linkRouteLine(l *config.LinkRoute) string {

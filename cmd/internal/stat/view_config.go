@@ -102,6 +102,8 @@ var configAddresses = &View{
 			return r.get("workQueue")
 		}, "workQueue", "singleActive").rank(1),
 		of(flagged, "single-active", "singleActive").rank(1),
+		of(count, "retry-seconds", "retrySeconds").onlyWide(),
+		of(text, "dead-letters", "deadLetterAddress").onlyWide(),
 	},
 }
 

@@ -1,4 +1,4 @@
-"""Submits jobs, and waits until each is done or rejected. Usage: producer.py FILE..."""
+"""Submits jobs, and waits until each has an outcome. Usage: producer.py FILE..."""
 import sys
 
 from proton import Message
@@ -15,7 +15,7 @@ class Producer(MessagingHandler):
             self.sender.send(Message(body=job)).job = job  # Proton holds it until there is credit
 
     def on_accepted(self, event):
-        self.finish(event, "done")
+        self.finish(event, "accepted")  # by a worker, or by the reader of the dead letters
 
     def on_rejected(self, event):
         self.finish(event, "rejected")

@@ -3,5 +3,9 @@ listener:
   # A blocking client sends no heartbeats while it works, so allow for the longest job.
   - {host: 127.0.0.1, port: 5672, idleTimeoutSeconds: 600}
 address:
-  # Jobs wait for an absent worker, and failed ones are tried again. A job may take ten minutes.
-  - {prefix: thumbnails, workQueue: true, unsettledTimeoutSeconds: 600}
+  - prefix: thumbnails
+    workQueue: true               # jobs wait for an absent worker
+    unsettledTimeoutSeconds: 600  # a job may take ten minutes
+    retrySeconds: 300             # one that fails is tried for five minutes
+    deadLetterAddress: failed     # and then goes here, like one that a worker rejects
+  - {prefix: failed, workQueue: true, retrySeconds: 3600}

@@ -20,7 +20,8 @@ const (
 	// With a ulong. Older routers do not get them.
 	keyWorkers    = "x-opt-sluice.workers"    // identifies the workers that have refused the message
 	keyCrashes    = "x-opt-sluice.crashes"    // how many have died with it
-	keyDeliveries = "x-opt-sluice.deliveries" // how often workers have had it
+	keyDeliveries = "x-opt-sluice.deliveries" // how often workers have seen it
+	keyFailures   = "x-opt-sluice.failures"   // rounds that it has failed in; only beside KeyReturned
 
 	// With a binary.
 	KeyLost    = "x-opt-sluice.lost"    // see WrapLost
@@ -28,7 +29,7 @@ const (
 )
 
 var outcomeKeys = [...]string{
-	KeyReleased, KeyReturned, KeyEdgeOnly, KeyGone, keyUnmatched, keyWorkers, keyCrashes, keyDeliveries, KeyLost, KeyRetired,
+	KeyReleased, KeyReturned, KeyEdgeOnly, KeyGone, keyUnmatched, keyWorkers, keyCrashes, keyDeliveries, keyFailures, KeyLost, KeyRetired,
 }
 
 // Modified returns a modified outcome in which key is true.

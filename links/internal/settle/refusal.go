@@ -3,20 +3,42 @@ package settle
 import "sluice/amqp/messaging"
 
 // A History counts the attempts that have come to nothing. It goes back with the message to its first router.
-type History struct{ Crashes, Deliveries uint64 }
+type History struct {
+	Crashes, Deliveries, Failures int
+	Exhausted                     bool // the message has used up its attempts
+}
+
+// exhausted is added to the deliveries for History.Exhausted. Older routers give a message up at that count.
+const exhausted = 1000
 
 // WithHistory adds h to a modified outcome.
 func WithHistory(outcome messaging.DeliveryState, h History) messaging.DeliveryState {
 	if h.Crashes > 0 {
-		outcome = withNumber(outcome, keyCrashes, h.Crashes)
+		outcome = withNumber(outcome, keyCrashes, uint64(h.Crashes))
 	}
-	return withNumber(outcome, keyDeliveries, h.Deliveries)
+	if h.Failures > 0 {
+		outcome = withNumber(outcome, keyFailures, uint64(h.Failures))
+	}
+	if h.Exhausted {
+		return withNumber(outcome, keyDeliveries, uint64(exhausted+h.Deliveries))
+	}
+	return withNumber(outcome, keyDeliveries, uint64(min(h.Deliveries, exhausted-1)))
 }
 
-// CutHistory undoes WithHistory.
+// CutHistory undoes WithHistory. A modified outcome without a history stands for one delivery, since older routers do
+// not count.
 func CutHistory(outcome messaging.DeliveryState) (rest messaging.DeliveryState, h History) {
-	rest, h.Crashes, _ = cutNumber(outcome, keyCrashes)
-	rest, h.Deliveries, _ = cutNumber(rest, keyDeliveries)
+	const most = 1 << 20 // so that no sum overflows
+	rest, crashes, _ := cutNumber(outcome, keyCrashes)
+	rest, failures, _ := cutNumber(rest, keyFailures)
+	rest, deliveries, counted := cutNumber(rest, keyDeliveries)
+	h = History{Crashes: int(min(crashes, most)), Deliveries: int(min(deliveries, most)), Failures: int(min(failures, most))}
+	switch {
+	case !counted && outcome.Kind == messaging.StateModified:
+		h.Deliveries = 1
+	case h.Deliveries >= exhausted:
+		h.Exhausted, h.Deliveries = true, h.Deliveries-exhausted
+	}
 	return rest, h
 }
 
@@ -61,7 +83,6 @@ func ParseRefusal(outcome messaging.DeliveryState, peerReturns bool) (r Refusal,
 		return r, true
 	}
 	r.Outcome, r.History = CutHistory(outcome)
-	r.History.Deliveries = max(r.History.Deliveries, 1) // an older router does not count
 	r.Outcome, r.Workers, ok = cutNumber(r.Outcome, keyWorkers)
 	if !ok {
 		r.Workers, ok = unnamedWorkers, Has(&r.Outcome, KeyReleased)

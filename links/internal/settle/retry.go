@@ -88,6 +88,7 @@ const (
 	RetryOthers                  // offer it to the workers that have not refused it
 	GiveBack                     // the next router has returned it: the address sends it elsewhere, or further back
 	FailOldest                   // decide again: for the oldest message with ExitLost, for all later ones with ExitClean
+	DeadLetter                   // give it back to its work queue, which sends it to the dead-letter address
 )
 
 // A Disposition is the situation in which a receiver gives a state.
@@ -96,6 +97,7 @@ type Disposition struct {
 	SenderSettled bool // nobody waits for the outcome
 	AwaitsBroker  bool // the peer is a router, and the message is to outlast the outage of a broker
 	Job           bool // the message is at a work queue
+	DeadLetters   bool // the job has a dead-letter address at this router
 	LastRollback  bool // one more failed attempt would reach the limit for rollbacks
 	LinkGone      bool // the state comes from a transaction that has outlasted the link
 	// Closing says that Qpid JMS has stopped the link. For a consumer that is closed before its messages are
@@ -111,6 +113,8 @@ func OnDisposition(d Disposition, state messaging.DeliveryState) Action {
 		return Retry
 	case again && !d.LinkGone:
 		return RetrySame
+	case d.DeadLetters && d.Retries().Any(AfterRefusal) && RefusesForGood(state):
+		return DeadLetter
 	case d.refused(state):
 		return RetryOthers
 	case d.returned(state):
@@ -183,6 +187,7 @@ type LinkEnd struct {
 	// EdgeDetached says that an edge router has detached the link, which it does only when it has settled all that it
 	// took from it.
 	EdgeDetached bool
+	DeadLetters  bool // see Disposition
 }
 
 // OnLinkEnd decides what follows for such a delivery.
@@ -196,6 +201,8 @@ func OnLinkEnd(e LinkEnd) Action {
 		return GiveBack
 	case exit == ExitSilent:
 		return FailOldest
+	case exit == ExitFinal && e.DeadLetters && retries.Any(AfterRefusal):
+		return DeadLetter
 	case exit == ExitFinal:
 		return Report
 	case exit == ExitClean && (e.outlastsReceiver() || retries.Any(AfterRelease)):

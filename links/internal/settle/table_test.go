@@ -57,7 +57,7 @@ var (
 	modified      = messaging.Modified(false, false, nil)
 	undeliverable = messaging.Modified(false, true, nil)
 	annotated     = Modified(true, "x-opt-other")
-	relayed       = WithHistory(WithWorkers(Failed, 7), History{0, 1}) // the refusal of another router's workers
+	relayed       = WithHistory(WithWorkers(Failed, 7), History{Deliveries: 1}) // the refusal of another router's workers
 )
 
 // samples has each form of state that the decisions can tell apart.
@@ -69,7 +69,7 @@ var samples = []state{
 	{Kind: messaging.StateModified, Raw: []byte{0, 0x53, 0x27, 0xc0}}, // malformed
 	rejected, released, modified, Failed, undeliverable, annotated, relayed, ReleasedByReceiver, ReturnedAfterLoss, Unmatched, EdgeOnly,
 	messaging.Modified(true, true, nil),
-	WithHistory(Modified(false, KeyReturned), History{1, 2}),
+	WithHistory(Modified(false, KeyReturned), History{Crashes: 1, Deliveries: 2}),
 	WithWorkers(ReturnedAfterLoss, SomeWorkers),
 	WrapLost(Failed),
 	Retired([]byte("ticket")),
@@ -158,6 +158,8 @@ func TestOnDisposition(t *testing.T) {
 		"a worker fails":                        {Disposition{Outgoing: worker}, annotated, RetryOthers},
 		"a worker gives a job up":               {Disposition{Outgoing: worker, Job: true}, undeliverable, Report},
 		"a worker rejects a job":                {Disposition{Outgoing: worker, Job: true}, rejected, Report},
+		"it becomes a dead letter":              {Disposition{Outgoing: worker, Job: true, DeadLetters: true}, rejected, DeadLetter},
+		"but not after an outcome":              {Disposition{Outgoing: told(worker), Job: true, DeadLetters: true}, rejected, Report},
 		"a job is rolled back":                  {Disposition{Outgoing: jmsWorker, Job: true}, Failed, RetryOthers},
 		"a shared message is rolled back":       {Disposition{Outgoing: jmsWorker}, Failed, Retry},
 		"the sender has an outcome":             {Disposition{Outgoing: told(worker)}, Failed, Report},
@@ -187,7 +189,7 @@ func TestOnDisposition(t *testing.T) {
 			switch got := OnDisposition(d, s); {
 			case got != Report && (d.Keep == KeepNot || s.Kind == messaging.StateAccepted):
 				t.Fatalf("%+v, %+v: the fast path would skip action %d", d, s, got)
-			case got != Report && RefusesForGood(s):
+			case got != Report && RefusesForGood(s) && (got != DeadLetter || !d.DeadLetters):
 				t.Fatalf("%+v, %+v: action %d after a final refusal", d, s, got)
 			}
 		}
@@ -207,6 +209,7 @@ func TestOnLinkEnd(t *testing.T) {
 		{Outgoing: redelivering, Complete: true}:      retried,
 		{Outgoing: halfSent(redelivering)}:            always(ReportFailed),
 		{Outgoing: worker, Complete: true}:            retried,
+		{Outgoing: worker, DeadLetters: true}:         {RetryFailed, FailOldest, Retry, DeadLetter, RetryFailed, RetryFailed},
 		{Outgoing: halfSent(worker)}:                  always(RetryFailed),
 		{Outgoing: told(worker)}:                      always(ReportFailed),
 		{Outgoing: abandoned(worker)}:                 always(ReportFailed),
@@ -224,7 +227,7 @@ func TestOnLinkEnd(t *testing.T) {
 	}
 	every(func(e LinkEnd) {
 		got := OnLinkEnd(e)
-		again := got == Retry || got == RetryFailed || got == GiveBack
+		again := got == Retry || got == RetryFailed || got == GiveBack || got == DeadLetter
 		if again && (e.Keep == KeepNot || e.Told) {
 			t.Fatalf("%+v: action %d without the bytes, or after an outcome", e, got)
 		}

@@ -86,6 +86,7 @@ func OnEnd(e End, m Message, outcome *messaging.DeliveryState) Verdict {
 		v.Missed = e.missed(cmp.Or(e.Told, CountedAs(outcome)))
 		v.Loss = e.loss(outcome)
 	}
+	v.Missed = v.Missed || m.Job && e.Cause == ByLink && !e.Aborted // it is too large for its worker
 	v.Final = v.Missed && e.Cause == ByReceiver && !e.AcceptedEarly
 	if e.Fanout && v.Loss != NotLost {
 		// A multicast message owes nothing to a receiver that has left, unless that was the last one.

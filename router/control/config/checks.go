@@ -22,6 +22,7 @@ func (b *builder) checkTogether() {
 	b.checkRoutes()
 	b.checkAutoLinks()
 	b.checkBindings()
+	b.checkDeadLetters()
 	if len(b.config.Listeners) == 0 && len(b.config.Connectors) == 0 && len(b.mistakes) == 0 {
 		b.warn(b.config.Router.Pos, "there is neither a listener nor a connector, so nobody can connect")
 	}

@@ -332,6 +332,8 @@ type Address struct {
 	WithoutReceiver   string        // "release", or else senders wait
 	WorkQueue         bool          // jobs wait for an absent worker, and failed ones are tried again
 	SingleActive      bool          // one receiver in the mesh gets all messages; implies WorkQueue
+	Retry             time.Duration // a failing job is tried for at least that long
+	DeadLetterAddress string        // gets the jobs that end without being done
 }
 
 // DefaultAddress returns the treatment of addresses that match no entity.

@@ -143,6 +143,7 @@ var appendedColumns = []string{
 	"traffic.presettled", "traffic.expired", "traffic.discarded", "traffic.dropped", "traffic.underWay",
 	"traffic.failedAttempts", "traffic.lastFailure", "traffic.lastError", "traffic.lastFailureUser", "traffic.lastFailureContainer",
 	"router.config.address.workQueue", "router.config.address.singleActive", "router.link.receiverRole", "vhost.tenant",
+	"router.config.address.retrySeconds", "router.config.address.deadLetterAddress",
 }
 
 // allColumns returns the columns of several types, each name once.

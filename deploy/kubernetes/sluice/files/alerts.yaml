@@ -312,6 +312,16 @@ groups:
             They are rejected, released, modified, expired or dropped. "sluice stat problems --all" names the client and its last error.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMessagesFailing'
 
+      - alert: SluiceJobsGivenUp
+        expr: sluice_problem{kind="given-up-jobs"} > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'work queue "{{ $labels.name }}" has given up jobs at {{ $labels.instance }}'
+          description: >-
+            They were rejected, or went to its dead-letter address. "sluice stat problems --all" says how many, and why.
+          runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceJobsGivenUp'
+
       - alert: SluiceLinksRefused
         expr: rate(sluice_attaches_refused_total[5m]) > 1
         for: 10m

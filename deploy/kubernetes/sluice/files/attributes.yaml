@@ -249,6 +249,8 @@ address:
   withoutReceiver: ["wait", "release"]
   workQueue: []
   singleActive: []
+  retrySeconds: []
+  deadLetterAddress: []
 linkRoute:
   prefix: []
   pattern: []

@@ -143,6 +143,10 @@ var rules = []rule{
 		kind: measure.SubscriptionLoss, find: subscriptionLosses, heading: "Subscription %q lost messages",
 		others: "other subscriptions have lost messages at router %s", seeAll: seeSubscriptions,
 	},
+	{
+		kind: measure.GivenUpJobs, find: givenUpJobs, heading: "Work queue %q gave up jobs",
+		others: "other work queues have given up jobs at router %s", seeAll: seeTraffic,
+	},
 
 	// spelling.go
 	{

@@ -44,16 +44,19 @@ func sendersWait(n int) string {
 
 // whoWaits includes the jobs of a work queue, whose senders may be anonymous or gone.
 func (a *BlockedAddress) whoWaits() string {
-	senders := a.waitingSenders()
+	senders, waiting := a.waitingSenders(), Count(a.Waiting, "message")
+	if a.DeadLetters >= a.Waiting {
+		waiting = Count(a.Waiting, "dead letter")
+	}
 	switch {
 	case a.Waiting == 0:
 		return sendersWait(senders)
 	case senders > 0:
-		return Count(senders, "sender") + " and " + Count(a.Waiting, "message") + " wait"
+		return Count(senders, "sender") + " and " + waiting + " wait"
 	case a.Waiting == 1:
-		return "1 message waits"
+		return waiting + " waits"
 	}
-	return Count(a.Waiting, "message") + " wait"
+	return waiting + " wait"
 }
 
 func noReceivers(s *Snapshot) (list []finding) {

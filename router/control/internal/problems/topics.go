@@ -117,21 +117,40 @@ func (s *Snapshot) slowFiltersOf(backlogs []*FilterBacklog) measure.Problem {
 }
 
 // subscriptionLosses finds the subscriptions that have lost messages lately, those with the most first.
-func subscriptionLosses(s *Snapshot) (list []finding) {
+// losses finds those of work queues or of subscriptions, the worst first.
+func (s *Snapshot) losses(jobs bool, describe func(Loss, *measure.Problem)) (list []finding) {
 	worstFirst := func(a, b Loss) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(b.Unevaluated, a.Unevaluated), cmp.Compare(a.Key, b.Key))
 	}
 	for _, l := range slices.SortedFunc(slices.Values(s.Losses), worstFirst) {
+		if l.Jobs != jobs {
+			continue
+		}
 		list = append(list, finding{key: l.Key, describe: func() measure.Problem {
 			p := aboutAddress(l.Key)
-			p.Text = fmt.Sprintf("subscription %q %s at router %s; the last one %s", Short(p.Name), l.text(), s.ID, l.Cause)
-			p.Advice = "Senders may have seen accepted from other subscriptions. Check its receivers and " +
-				"the routers on their way; this clears ten minutes after the last loss. See the counts"
-			p.Command = s.here(seeSubscriptions)
+			describe(l, &p)
 			return p
 		}})
 	}
 	return list
+}
+
+func subscriptionLosses(s *Snapshot) []finding {
+	return s.losses(false, func(l Loss, p *measure.Problem) {
+		p.Text = fmt.Sprintf("subscription %q %s at router %s; the last one %s", Short(p.Name), l.text(), s.ID, l.Cause)
+		p.Advice = "Senders may have seen accepted from other subscriptions. Check its receivers and " +
+			"the routers on their way; this clears ten minutes after the last loss. See the counts"
+		p.Command = s.here(seeSubscriptions)
+	})
+}
+
+func givenUpJobs(s *Snapshot) []finding {
+	return s.losses(true, func(l Loss, p *measure.Problem) {
+		p.Text = fmt.Sprintf("work queue %q has given up %s at router %s; the last one %s", Short(p.Name), Count(l.Count, "job"), s.ID, l.Cause)
+		p.Advice = "Check its workers. On the address, retrySeconds sets how long a failing job is tried, and " +
+			"deadLetterAddress where it goes then. This clears ten minutes after the last one. See the counts"
+		p.Command = s.here(seeTraffic)
+	})
 }
 
 // text says how many messages a subscription has lost.

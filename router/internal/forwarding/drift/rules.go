@@ -41,7 +41,7 @@ type Rule struct {
 // optionNames leave out the marks of waiting messages, which follow a router's memory.
 var optionNames = []string{
 	"priority", "enableFallback", "redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds", "stallTimeoutSeconds",
-	"withoutReceiver", "workQueue", "singleActive",
+	"withoutReceiver", "workQueue", "singleActive", "retrySeconds", "deadLetterAddress",
 }
 
 // Options returns Rule.Options, given the value of each attribute that differs from its default.

@@ -1,0 +1,59 @@
+package failedjobs
+
+import (
+	"strings"
+
+	"github.com/rs/zerolog"
+
+	"sluice/amqp/transport"
+	"sluice/router/address"
+	"sluice/router/admission"
+	"sluice/router/forward"
+	"sluice/router/internal/forwarding/deadletter"
+	"sluice/router/table"
+)
+
+// A Handler is forward.ActiveSet.FailedJobs.
+type Handler struct {
+	Table     *table.Table
+	Treatment func(address.Address) forward.Treatment
+	IsTenant  func(vhost string) bool
+	Ready     func() bool
+	Log       zerolog.Logger // throttled
+}
+
+// Target acquires the address that a queue's deadLetterAddress means for a sender's jobs, and returns their tenant.
+// The address is nil unless it is a work queue or a waypoint.
+func (h *Handler) Target(queue, setting string, sender *transport.Conn) (to *forward.Address, tenant string) {
+	tenant = h.tenantOf(queue, sender)
+	name, ok := deadletter.Target(setting, tenant)
+	if !ok || name.Text == queue {
+		return nil, ""
+	}
+	rule := h.Treatment(name)
+	if rule.Distribution > forward.Closest || !rule.WorkQueue && rule.Ingress == rule.Egress {
+		return nil, ""
+	}
+	return h.Table.Acquire(name.WithPhase(address.PhaseDefault + rule.Ingress)), tenant
+}
+
+// tenantOf returns the prefix of the tenant that a queue belongs to. Only its sender tells of one that a multiTenant
+// listener has made.
+func (h *Handler) tenantOf(queue string, sender *transport.Conn) string {
+	if c, ok := sender.Handler().(*admission.Connection); ok && c.Tenant != "" && strings.HasPrefix(queue, string(c.Tenant)) {
+		return string(c.Tenant)
+	}
+	if vhost, _, found := strings.Cut(queue, "/"); found && h.IsTenant(vhost) {
+		return vhost + "/"
+	}
+	return ""
+}
+
+// GivenUp reports n jobs. What completes "the last one ...".
+func (h *Handler) GivenUp(key string, n int, what string) {
+	h.Table.Topics.CountGivenUp(key, n, what)
+	if name, _ := address.ParseKey(key); h.Ready() { // a shutdown has a report of its own
+		h.Log.Warn().Str("address", name.Text).Int("jobs", n).
+			Msgf("a job was given up: it %s; retrySeconds sets how long a failing job is tried, and deadLetterAddress where it goes then", what)
+	}
+}

@@ -1,0 +1,195 @@
+package guarantees
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/messaging"
+	"sluice/links"
+	"sluice/router/control/config"
+	"sluice/router/control/measure"
+	"sluice/tests/harness/bubble"
+)
+
+const (
+	retried = "retried" // workQueue with retrySeconds and deadLetterAddress
+	dead    = "dead"    // its dead-letter address
+)
+
+func withDeadLetters(o *bubble.Options) {
+	queue, target := config.DefaultAddress(), config.DefaultAddress()
+	queue.Prefix, queue.WorkQueue, queue.Retry, queue.DeadLetterAddress = retried, true, 8*time.Second, dead
+	target.Prefix, target.WorkQueue = dead, true
+	o.Addresses = append(o.Addresses, queue, target)
+}
+
+var badInput = messaging.Rejected(amqp.Errorf("app:bad-input", "no such file"))
+
+func TestDeadLetters(t *testing.T) {
+	q := config.Address{DeadLetterAddress: dead}
+	runQueueScenarios(t, map[string]queueScenario{
+		"Failed":        {jobsBecomeDeadLetters(deliveryFailed, 100, "q failed 5"), q},
+		"Released":      {jobsBecomeDeadLetters(messaging.Released, 100, "q failed 5"), q},
+		"Ordered":       {jobsBecomeDeadLetters(deliveryFailed, 100, "q failed 5"), config.Address{DeadLetterAddress: dead, SingleActive: true}},
+		"Rejected":      {jobsBecomeDeadLetters(badInput, 100, "q rejected 1 app:bad-input: no such file"), q},
+		"Large":         {jobsBecomeDeadLetters(badInput, 200<<10, "q rejected 1 app:bad-input: no such file"), q},
+		"Undeliverable": {jobsBecomeDeadLetters(messaging.Modified(true, true, nil), 100, "q undeliverable 1"), q},
+		"NoReader":      {expiredJobsWaitForAReader, q},
+		"ReaderRejects": {senderHearsTheReader, q},
+		"Full":          {deadLettersHoldTheirSenderBack, config.Address{DeadLetterAddress: dead, WaitingHighCount: 40, WaitingLowCount: 20}},
+		"Waypoint":      {deadLettersWaitForTheirBroker, config.Address{DeadLetterAddress: brokerQueue}},
+		"NoTarget":      {jobWithoutATargetIsRejected, config.Address{DeadLetterAddress: "plain"}},
+	})
+}
+
+// deadLetterReader checks that each message has no ttl, and the values of its annotations.
+func (f *fixture) deadLetterReader(at site, want string) *worker {
+	w := f.worker(at, dead, 100, 0)
+	w.onBytes = func(d delivery, payload []byte) {
+		m, err := messaging.DecodeMessage(payload)
+		if d.message = f.identify(payload); err != nil || d.message == nil {
+			f.Errorf("the bare message has changed: %v", err)
+			return
+		}
+		var values []string
+		for _, entry := range m.MessageAnnotations {
+			values = append(values, fmt.Sprint(entry.Value))
+		}
+		if got := strings.Join(values, " "); got != want || m.Header == nil || m.Header.HasTTL || !m.Header.Durable {
+			f.Errorf("the dead letter has the annotations %q and the header %+v, want %q, durable and no ttl", got, m.Header, want)
+		}
+		w.onDelivery(d)
+	}
+	f.sleep(propagation)
+	return w
+}
+
+// wantBalance checks the sum of all routers for an address.
+func (f *fixture) wantBalance(address string, received, failed uint64) {
+	f.Helper()
+	var sum links.BalanceCounts
+	for _, r := range f.routers {
+		r.Inside().Shared.Table.Ledger.Each(func(name string, c links.BalanceCounts, _ *links.Failure) {
+			if name == address {
+				sum.Add(c)
+			}
+		})
+	}
+	if sum.Received != received || sum.Failed() != failed || sum.UnderWay() != 0 {
+		f.Errorf("the balance of %s is %+v, want %d received and %d failed", address, sum, received, failed)
+	}
+}
+
+func jobsBecomeDeadLetters(outcome messaging.DeliveryState, size int, annotations string) func(*fixture) {
+	return func(f *fixture) {
+		reader := f.deadLetterReader(f.far, annotations)
+		f.failingWorker(f.far, 10, outcome, isPoison)
+		s := f.newSender()
+		bad := f.send(s, 3, size, traits{colour: "poison", ttl: time.Hour})
+		good := f.send(s, 2, 100, traits{})
+		f.awaitReceived(20*time.Second, 3, reader)
+		f.sleep(propagation)
+		f.wantDoneOnce(bad)
+		f.wantDoneOnce(good)
+		f.wantDropped(0)
+		f.wantBalance(f.source, 5, 3)
+		f.wantBalance(dead, 3, 0)
+		if outcome.Kind == messaging.StateRejected {
+			f.wantGivenUp(0, "")
+		} else {
+			f.wantGivenUp(3, "went to its dead-letter address")
+		}
+	}
+}
+
+func (f *fixture) wantDeadLettersNamed(n int) {
+	f.Helper()
+	f.sleep(35 * time.Second)
+	if texts := f.problems(measure.NoReceivers); len(texts) != 1 || !strings.Contains(texts[0], fmt.Sprint(n, " dead letters wait")) {
+		f.Errorf("the problems are %q, want one for %d dead letters", texts, n)
+	}
+}
+
+func expiredJobsWaitForAReader(f *fixture) {
+	f.worker(f.far, f.source, 0, 0)
+	s := f.newSender()
+	all := f.send(s, 10, 100, traits{ttl: time.Second})
+	s.close()
+	f.wantDeadLettersNamed(10)
+	if w := f.deadLetterReader(f.far, "q expired 0"); len(w.received) != all.count {
+		f.Errorf("the reader has %v", w.received)
+	}
+	f.wantDropped(0)
+}
+
+func senderHearsTheReader(f *fixture) {
+	f.failingWorker(f.far, 1, badInput, everyJob)
+	reader := f.worker(f.far, dead, 1, 0)
+	reader.decide = func() messaging.DeliveryState { return messaging.Rejected(amqp.Errorf("app:full", "the disk is full")) }
+	job := f.send(f.newSender(), 1, 100, traits{})
+	f.sleep(propagation)
+	f.wantRejected(job, "the disk is full")
+	f.wantReceived(reader, job)
+}
+
+func deadLettersHoldTheirSenderBack(f *fixture) {
+	f.failingWorker(f.far, 20, badInput, everyJob)
+	s := f.newSender()
+	for range 30 {
+		f.send(s, 30, 8, traits{})
+	}
+	f.sleep(3 * sweepInterval)
+	if waiting := waitingCount(f.near.router.Address(dead)); len(s.backlog) == 0 || waiting != 40 {
+		f.Errorf("the router has taken %d jobs, and %d wait at the dead-letter address", len(f.messages), waiting)
+	}
+	f.awaitReceived(timeout, 900, f.worker(f.far, dead, 1000, 0))
+	f.wantDropped(0)
+}
+
+func deadLettersWaitForTheirBroker(f *fixture) {
+	f.failingWorker(f.far, 10, badInput, everyJob)
+	s := f.newSender()
+	first := f.send(s, 3, 100, traits{})
+	f.wantDeadLettersNamed(3)
+	attachBroker(f)
+	f.wantArrived(first)
+	f.wantOutcomes(first, messaging.StateAccepted)
+	if !f.presettled { // the broker dies with them
+		freezeBroker(f)
+		second := f.send(s, 1, 100, traits{})
+		f.broker.abort()
+		f.sleep(5 * time.Second)
+		attachBroker(f)
+		f.wantArrived(second)
+	}
+	f.wantDropped(0)
+}
+
+// Management can remove the section of a target.
+func jobWithoutATargetIsRejected(f *fixture) {
+	f.failingWorker(f.far, 1, badInput, everyJob)
+	job := f.send(f.newSender(), 1, 100, traits{})
+	f.sleep(propagation)
+	f.wantRejected(job, "no such file")
+	f.wantGivenUp(1, "is no work queue or waypoint")
+}
+
+func TestDeadLetters_StayInTheirTenant(t *testing.T) {
+	p := path{routers: []string{"A"}, configure: func(o *bubble.Options) {
+		o.Addresses = []config.Address{{Pattern: "*/q", WorkQueue: true, DeadLetterAddress: dead}, {Pattern: "#/" + dead, WorkQueue: true}}
+		o.Vhosts = []config.Vhost{allowTargets("$default", "*"), allowTargets("acme", "*")}
+	}}
+	f := fixture{addressKind: addressKind{target: "q", source: "q"}}
+	f.execute(t, cell{path: p, size: small}, func(f *fixture) {
+		tenant := site{router: f.near.router, hostname: "acme"}
+		stranger, reader := f.worker(f.near, dead, 10, 0), f.deadLetterReader(tenant, "q rejected 1")
+		f.failingWorker(tenant, 10, messaging.Rejected(nil), everyJob)
+		own := f.send(f.readySender(tenant, "q"), 1, 100, traits{})
+		operators := f.send(f.readySender(f.near, "acme/q"), 1, 100, traits{})
+		f.wantReceived(reader, own, operators)
+		f.wantReceived(stranger)
+	})
+}

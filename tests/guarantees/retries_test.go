@@ -1,0 +1,298 @@
+package guarantees
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+	"sluice/router/control/measure"
+	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
+)
+
+const retryPeriod = time.Minute
+
+var deliveryFailed = messaging.Modified(true, false, nil)
+
+// A queueScenario runs at the address "q", with these settings.
+type queueScenario struct {
+	run   func(*fixture)
+	queue config.Address
+}
+
+// runQueueScenarios runs each at one router, and in each mesh with each kind of sender.
+func runQueueScenarios(t *testing.T, scenarios map[string]queueScenario) {
+	for _, name := range slices.Sorted(maps.Keys(scenarios)) {
+		s := scenarios[name]
+		s.queue.Prefix, s.queue.WorkQueue = "q", true
+		run := func(t *testing.T, p path, anonymous, presettled bool) {
+			p.configure = func(o *bubble.Options) {
+				withWaypoint(o)
+				o.Limits.LinkCapacity = 200 // which does not grow
+				o.Addresses = append(o.Addresses, s.queue, config.Address{Prefix: dead, WorkQueue: true, WaitingHighCount: 40, WaitingLowCount: 20})
+			}
+			f := fixture{addressKind: addressKind{target: "q", source: "q"}, anonymous: anonymous}
+			f.execute(t, cell{path: p, size: small, presettled: presettled}, s.run)
+		}
+		t.Run(name+"/one-router", func(t *testing.T) { run(t, placements[0], false, false) })
+		t.Run(name+"/two-edges", func(t *testing.T) { run(t, placements[5], true, true) })
+		t.Run(name+"/all", func(t *testing.T) {
+			slow.Test(t)
+			for i, p := range append(slices.Clone(placements), paths[4]) {
+				for _, presettled := range []bool{false, true} {
+					anonymous := (i%2 == 0) == presettled
+					t.Run(fmt.Sprint(p.name, len(p.routers), "/presettled=", presettled), func(t *testing.T) { run(t, p, anonymous, presettled) })
+				}
+			}
+		})
+	}
+}
+
+func TestRetries(t *testing.T) {
+	patient := config.Address{Retry: retryPeriod}
+	ordered := config.Address{Retry: retryPeriod, SingleActive: true}
+	runQueueScenarios(t, map[string]queueScenario{
+		"Outage":         {jobsOutlastAnOutage, patient},
+		"OrderedOutage":  {orderOutlastsAnOutage, ordered},
+		"Period":         {poisonJobIsTriedForThePeriod(100), patient},
+		"OrderedPeriod":  {poisonJobIsTriedForThePeriod(100), ordered},
+		"LargePeriod":    {poisonJobIsTriedForThePeriod(140 << 10), patient},
+		"Absence":        {absenceIsNotCharged, patient},
+		"SlowPoison":     {goodJobsPassSlowPoison, patient},
+		"NewWorker":      {newWorkerEndsThePause, patient},
+		"Bounded":        {failingJobsHoldTheirSenderBack, config.Address{Retry: retryPeriod, WaitingHighCount: 40, WaitingLowCount: 20}},
+		"BusyWorker":     {busyWorkerIsNotCharged, config.Address{}},
+		"Prefetch":       {releasedPrefetchIsNotCharged, config.Address{}},
+		"HungPrefetch":   {prefetchOfAHungWorkerIsNotCharged, config.Address{UnsettledTimeout: time.Second}},
+		"Pollers":        {jobThatAllPollersReleaseEnds, config.Address{}},
+		"Closest":        {jobLeavesTheNearestWorker, config.Address{Distribution: config.Closest}},
+		"OwnRejection":   {workersRejectionRaisesNothing, config.Address{}},
+		"RoutersVerdict": {jobsThatTheRouterEndsAreNamed, config.Address{}},
+	})
+}
+
+// failingWorker gives an outcome other than accepted to the jobs that fail.
+func (f *fixture) failingWorker(at site, prefetch int, outcome messaging.DeliveryState, fails func(*message) bool) *worker {
+	w := f.worker(at, f.source, prefetch, 0)
+	w.decide = func() messaging.DeliveryState {
+		if fails(w.pending[0].message) {
+			return outcome
+		}
+		return messaging.Accepted
+	}
+	f.sleep(propagation)
+	return w
+}
+
+func everyJob(*message) bool { return true }
+
+func isPoison(m *message) bool { return m.colour == "poison" }
+
+var poisonous = traits{colour: "poison"}
+
+func during(d time.Duration) func(*message) bool {
+	end := time.Now().Add(d)
+	return func(*message) bool { return time.Now().Before(end) }
+}
+
+func (m *message) acceptedBy() (list []*worker) {
+	for _, v := range m.verdicts {
+		if v.outcome == messaging.StateAccepted {
+			list = append(list, v.by)
+		}
+	}
+	return list
+}
+
+func (f *fixture) wantDoneOnce(b batch) {
+	f.Helper()
+	f.wantOutcomes(b, messaging.StateAccepted)
+	for _, m := range b.in(f.messages) {
+		if n := len(m.acceptedBy()); n != 1 {
+			f.Fatalf("%v was done %d times in %d attempts", m, n, len(m.receivers))
+		}
+	}
+}
+
+func (f *fixture) wantGivenUp(n int, why string) {
+	f.Helper()
+	texts := f.problems(measure.GivenUpJobs)
+	if len(texts) != min(n, 1) || n > 0 && (!strings.Contains(texts[0], fmt.Sprintf("given up %d job", n)) || !strings.Contains(texts[0], why)) {
+		f.Errorf("the problems are %q; want %d jobs given up, and %q", texts, n, why)
+	}
+}
+
+func jobsOutlastAnOutage(f *fixture) {
+	f.failingWorker(f.far, 5, messaging.Released, during(50*time.Second))
+	all := f.send(f.newSender(), 8, 100, traits{})
+	f.sleep(61 * time.Second)
+	f.wantDoneOnce(all)
+	f.wantGivenUp(0, "")
+}
+
+func orderOutlastsAnOutage(f *fixture) {
+	w := f.failingWorker(f.far, 1, deliveryFailed, during(50*time.Second))
+	all := f.send(f.newSender(), 8, 100, traits{})
+	f.sleep(61 * time.Second)
+	f.wantDoneOnce(all)
+	f.wantBatches(w.name, slices.Compact(w.received), []batch{all})
+}
+
+func poisonJobIsTriedForThePeriod(size int) func(*fixture) {
+	return func(f *fixture) {
+		var at []time.Time
+		f.failingWorker(f.far, 1, deliveryFailed, func(*message) bool {
+			at = append(at, time.Now())
+			return true
+		})
+		job := f.send(f.newSender(), 1, size, traits{})
+		f.sleep(retryPeriod + 3*time.Second)
+		f.wantRejected(job, "used up its attempts")
+		f.wantGivenUp(1, "used up its attempts")
+		if tried := at[len(at)-1].Sub(at[0]); tried < retryPeriod || len(at) > 20 {
+			f.Errorf("the job was tried %d times in %v", len(at), tried)
+		}
+		for i := range at[1:] {
+			if pause := at[i+1].Sub(at[i]); pause > 10*time.Second {
+				f.Errorf("pause %d took %v", i, pause)
+			}
+		}
+	}
+}
+
+func absenceIsNotCharged(f *fixture) {
+	w := f.failingWorker(f.far, 1, deliveryFailed, everyJob)
+	job := f.send(f.newSender(), 1, 100, traits{})
+	w.close()
+	f.sleep(retryPeriod)
+	f.failingWorker(f.far, 1, deliveryFailed, during(10*time.Second))
+	f.sleep(15 * time.Second)
+	f.wantDoneOnce(job)
+}
+
+func goodJobsPassSlowPoison(f *fixture) {
+	f.failingWorker(f.far, 1, deliveryFailed, isPoison).jobTime = time.Second
+	s := f.newSender()
+	f.send(s, 12, 100, poisonous)
+	good := f.send(s, 5, 100, traits{})
+	f.sleep(36 * time.Second)
+	f.wantDoneOnce(good)
+}
+
+func newWorkerEndsThePause(f *fixture) {
+	w := f.failingWorker(f.far, 1, deliveryFailed, everyJob)
+	job := f.send(f.newSender(), 1, 100, traits{})
+	f.awaitReceived(retryPeriod, 12, w)
+	f.sleep(tick)
+	f.worker(f.near, f.source, 1, 0)
+	f.sleep(sweepInterval + tick)
+	f.wantDoneOnce(job)
+}
+
+func failingJobsHoldTheirSenderBack(f *fixture) {
+	f.failingWorker(f.far, 20, deliveryFailed, during(2*time.Second))
+	s := f.newSender()
+	for range 30 {
+		f.offer(s, 30, 8, traits{})
+		f.sleep(20 * time.Millisecond)
+	}
+	if len(s.backlog) == 0 {
+		f.Errorf("the router has taken all %d jobs", len(f.messages))
+	}
+	f.sleep(4 * time.Second)
+	if len(f.messages) != 900 {
+		f.Errorf("the sender is still held back after %d jobs", len(f.messages))
+	}
+}
+
+func busyWorkerIsNotCharged(f *fixture) {
+	busy := f.worker(f.far, f.source, 0, 0)
+	f.failingWorker(f.far, 1, deliveryFailed, everyJob)
+	job := f.send(f.newSender(), 1, 100, traits{})
+	f.sleep(90 * time.Second)
+	busy.grant(1, false)
+	f.sleep(3 * sweepInterval)
+	f.wantDoneOnce(job)
+}
+
+// Each worker does one job, and its library releases the others, the newest first.
+func releasedPrefetchIsNotCharged(f *fixture) {
+	w := f.worker(f.far, f.source, 0, time.Hour)
+	all := f.send(f.newSender(), 23, 100, traits{})
+	patience := 2 * sweepInterval
+	if !f.inMesh() {
+		patience = tick
+	}
+	for left := all.count; left > 0; left-- {
+		w.grant(left, false)
+		f.awaitReceived(patience, left, w)
+		for _, d := range slices.Backward(w.pending[1:]) {
+			w.answer(d, messaging.Released)
+		}
+		w.finishJob()
+		w.close()
+		f.sleep(tick)
+		w = f.worker(f.far, f.source, 0, time.Hour)
+		f.sleep(tick)
+	}
+	f.wantDoneOnce(all)
+}
+
+func prefetchOfAHungWorkerIsNotCharged(f *fixture) {
+	f.worker(f.far, f.source, 1000, time.Hour)
+	s := f.newSender()
+	f.send(s, 9, 100, traits{})
+	last := f.send(s, 1, 100, traits{})
+	f.sleep(35 * time.Second)
+	f.worker(f.far, f.source, 10, 0)
+	f.sleep(10 * time.Second)
+	f.wantDoneOnce(last)
+}
+
+// The next poll has always begun before the last one ends.
+func jobThatAllPollersReleaseEnds(f *fixture) {
+	w := f.worker(f.far, f.source, 0, 0)
+	job := f.send(f.newSender(), 1, 100, traits{})
+	for range 150 {
+		next := f.worker(f.far, f.source, 0, 0)
+		f.sleep(tick)
+		w.decide = func() messaging.DeliveryState { return messaging.Released }
+		w.grant(1, false)
+		f.sleep(300 * time.Millisecond)
+		w.close()
+		if w = next; f.messages[0].hasOutcome || f.tally().dropped > 0 {
+			break
+		}
+	}
+	f.wantRejected(job, "used up its attempts")
+}
+
+func jobLeavesTheNearestWorker(f *fixture) {
+	f.worker(f.far, f.source, 1, 0)
+	f.failingWorker(f.near, 10, deliveryFailed, everyJob)
+	all := f.send(f.newSender(), 20, 100, traits{})
+	f.sleep(2 * sweepInterval)
+	f.wantDoneOnce(all)
+}
+
+func workersRejectionRaisesNothing(f *fixture) {
+	f.failingWorker(f.far, 10, messaging.Rejected(nil), everyJob)
+	f.wantOutcomes(f.send(f.newSender(), 3, 100, traits{}), messaging.StateRejected)
+	f.wantGivenUp(0, "")
+}
+
+func jobsThatTheRouterEndsAreNamed(f *fixture) {
+	f.failingWorker(f.far, 0, messaging.Modified(true, true, nil), everyJob).grant(3, false)
+	s := f.newSender()
+	f.send(s, 3, 100, traits{})
+	f.sleep(propagation)
+	f.wantGivenUp(3, "undeliverable")
+	f.send(s, 2, 100, traits{ttl: tick})
+	f.sleep(3 * sweepInterval)
+	f.wantGivenUp(5, "ttl")
+}

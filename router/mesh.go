@@ -32,7 +32,11 @@ func (r *Router) joinMesh(p *live.Options) error {
 	}
 	p.Shared.Inside = p.Exchange.Inside
 	// Unlike readiness, this also waits for routers that connect to this one.
-	joining := func() bool { return r.meshed && time.Since(r.state.Started) <= joinPatience && r.state.Joining() != "" }
+	joining := func() bool {
+		age := time.Since(r.state.Started)
+		waits := r.meshed && age <= joinPatience && r.state.Joining() != ""
+		return waits && (age < reconnectPatience || r.joins || len(r.state.Network.Status().Neighbors) > 0)
+	}
 	n, err := network.New(network.Config{
 		Exchange: p.Exchange,
 		Routes:   p.Shared.Routes,
@@ -85,6 +89,9 @@ func (r *Router) refuseItself(t *trunk.Trunk) {
 // joinPatience is how long a router with connectors to others is not ready
 // because nobody has answered. The first router of a mesh finds nobody.
 const joinPatience = 10 * time.Second
+
+// reconnectPatience is the longest pause of a neighbour's connector, and a second for the handshake.
+const reconnectPatience = 6 * time.Second
 
 // Readiness says what the router waits for before it serves, and nothing when it does.
 func (r *Router) Readiness() string {

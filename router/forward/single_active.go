@@ -27,6 +27,7 @@ type candidacy struct {
 	receivers []candidate // in the order of succession; never empty
 	leads     bool
 	settledAt int64
+	activeAt  int64         // when the first receiver got its role
 	drain     *links.Sender // whose drain waits for the election
 	stall     stall
 
@@ -139,6 +140,12 @@ func (c *candidacy) hasRival(key string) bool {
 	return c.board != nil && len(c.board.Older(key, math.MaxInt64)) > 0
 }
 
+// inMesh reports whether there is another interior router, through which a standby could take over.
+func (c *candidacy) inMesh() bool {
+	b, ok := c.board.(*election.Board)
+	return ok && b.InMesh()
+}
+
 // hearRole takes the role that the peer of r gives this edge router, and returns links.Window.Yield. C may be nil.
 func (c *candidacy) hearRole(a *Address, r *links.Receiver, o links.Offer) (yield bool) {
 	if c == nil || !r.Peer().ByNeed {
@@ -162,7 +169,9 @@ func (c *candidacy) elect(a *Address, by *transport.Conn) (changed bool) {
 	}
 	if a.hooks.Active.isStopping() && (len(c.receivers) > 1 || c.hasRival(a.Key)) {
 		for _, s := range c.receivers {
-			s.Link().AnnounceStop(by)
+			if !c.isActive(s.Link()) || c.inMesh() {
+				s.Link().AnnounceStop(by)
+			}
 		}
 	}
 	at := now(nil)
@@ -174,6 +183,7 @@ func (c *candidacy) elect(a *Address, by *transport.Conn) (changed bool) {
 	case c.leads == a.dests.has(first):
 		return false
 	case c.leads:
+		c.activeAt = at
 		first.Link().SetRole(links.RoleActive, by)
 		a.add(first, by)
 	default:
@@ -209,7 +219,7 @@ func (c *candidacy) reviewStall(a *Address, timedOut bool, by *transport.Conn) {
 	// One that has got the role back, and still gives no credit, would never time out again.
 	noNewCredit := first.hasStalled && first.limit == first.stallLimit && first.credit() <= 0
 	switch {
-	case timedOut, noNewCredit && first.Cleared():
+	case timedOut, noNewCredit && first.Cleared() && now(by)-c.activeAt >= a.UnsettledTimeout:
 		c.noteStall(now(by))
 	case c.stall.done != first.Done():
 		c.stall = stall{}

@@ -50,7 +50,7 @@ func TestTransactionLastsForItsJob(t *testing.T) {
 
 // Qpid JMS accepts a job in its transaction before the work. This receiver has no other job that could time out.
 func TestTransactedReceiverLosesItsRole(t *testing.T) {
-	for _, timeout := range []time.Duration{5 * time.Second, 30 * time.Second} {
+	for timeout, setting := range map[time.Duration]string{5 * time.Second: "transactionTimeoutSeconds", 30 * time.Second: "unsettledTimeoutSeconds"} {
 		t.Run(timeout.String(), bubbles(func(t *testing.T) {
 			o := localOptions(shortTransactions)
 			o.Addresses = []config.Address{{Prefix: "q", SingleActive: true, UnsettledTimeout: timeout}}
@@ -63,10 +63,34 @@ func TestTransactedReceiverLosesItsRole(t *testing.T) {
 				sender.transfer(out, noState, txnMessage("", i, 10), false)
 			}
 			wantNumbers(t, hung.settleAll(first, inTxn(hung.txn, messaging.Accepted)), 1)
-			n.pass(timeout + time.Second)
+			n.pass(max(timeout, 20*time.Second) + time.Second)
 			wantNumbers(t, standby.settleAll(second, messaging.Accepted), 3)
-			wantTxnError(t, hung.discharge(false), amqp.CondTransactionRollback, "unsettledTimeoutSeconds")
+			wantTxnError(t, hung.discharge(false), amqp.CondTransactionRollback, setting)
 			n.finish()
+		}))
+	}
+}
+
+func TestTransactedReceiverKeepsItsRoleForTheLongerTimeout(t *testing.T) {
+	for prefetched := range 2 {
+		t.Run(fmt.Sprint(prefetched), bubbles(func(t *testing.T) {
+			o := localOptions(shortTransactions)
+			o.Addresses = []config.Address{{Prefix: "q", SingleActive: true, UnsettledTimeout: 5 * time.Second}}
+			n := localNetwork(t, o)
+			slow, sender := n.client().declare(), n.client()
+			in := slow.consumer("q")
+			n.client().consumer("q")
+			out := sender.producer("q")
+			sender.transfer(out, noState, txnMessage("", 0, 10), false)
+			wantNumbers(t, slow.settleAll(in, inTxn(slow.txn, messaging.Accepted)), 1)
+			for range prefetched {
+				sender.transfer(out, noState, txnMessage("", 1, 10), false)
+			}
+			n.pass(15 * time.Second)
+			if err := slow.discharge(false); err != nil {
+				t.Fatal(err)
+			}
+			slow.settleAll(in, messaging.Accepted)
 		}))
 	}
 }

@@ -71,11 +71,25 @@ func TestSingleActive_OnlyReceiverOutlastsUplink(t *testing.T) {
 	})
 }
 
+func TestSingleActive_StandbyLeavesWithOnlyHub(t *testing.T) {
+	executeWithoutLedger(t, cell{path: paths[3], size: small}, func(r *run) {
+		w := r.worker(r.far, serial, 1, 0)
+		r.wantRoles("active")
+		r.worker(r.near, serial, 1, 0)
+		r.wantRoles("active", "standby")
+		r.unlocked(r.routers[0].Stop)
+		r.sleep(time.Second)
+		r.sender(r.far, serial).send(1)
+		r.awaitReceived(time.Second, 1, w)
+	})
+}
+
 func TestSingleActive_LoneRouterElects(t *testing.T) {
 	executeAtSites(t, 1, 0, "balanced", func(r *run, hubs, _ []site) {
 		r.worker(hubs[0], serial, 1, 0)
-		r.sleep(10 * time.Second)
-		r.wantRoles("active")
+		if r.watchRoles(7*time.Second) == 0 {
+			r.Error("no receiver is active")
+		}
 	})
 }
 

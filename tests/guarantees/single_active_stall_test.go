@@ -86,6 +86,27 @@ func TestSingleActive_StandbyComesAfterStall(t *testing.T) {
 	})
 }
 
+func TestSingleActive_HungReceiversKeepRoleForOneTimeout(t *testing.T) {
+	withStalls(t, func(r *run) {
+		r.hungWorker(r.far, 1)
+		r.hungWorker(r.far, 1)
+		r.readySender(r.near, serial).send(1)
+		r.sleep(5 * serialTimeout)
+		changes := 0
+		for range 10 {
+			before := r.roles()
+			r.sleep(serialTimeout / 2)
+			if !slices.Equal(before, r.roles()) {
+				changes++
+			}
+		}
+		if changes > 5 {
+			r.Errorf("the role has changed %d times in five timeouts", changes)
+		}
+		r.wantAllDoneBy(r.worker(r.far, serial, 1, 0), 6*serialTimeout)
+	})
+}
+
 func TestSingleActive_RecoveredReceiverKeepsRole(t *testing.T) {
 	withStalls(t, func(r *run) {
 		w := r.hungWorker(r.far, 5)

@@ -27,8 +27,8 @@ type holding struct {
 	byTarget map[target]*outbox
 	outcomes []heldOutcome
 
-	jobs    map[*links.Sender]int64 // when the first job of each link came, at queues with a timeout
-	timeout time.Duration           // for collecting: that of the listener, or a longer one of those queues
+	jobs    map[*links.Sender]heldJob // the first of each link, at queues with a timeout
+	timeout time.Duration             // for collecting: that of the listener, or a longer one of those queues
 
 	required        map[target]Receivers // receivers.go
 	awaitsReceivers bool                 // the discharge does
@@ -152,25 +152,30 @@ func (h *holding) retire(s *links.Sender, c links.HeldCopy, outcome messaging.De
 	h.grow(outcomeCost + int64(len(outcome.Raw)))
 }
 
+type heldJob struct {
+	since   int64
+	timeout time.Duration // of its queue
+}
+
 func (h *holding) noteJob(s *links.Sender, timeout time.Duration) {
 	if timeout == 0 {
 		return
 	}
 	if h.jobs == nil {
-		h.jobs = make(map[*links.Sender]int64)
+		h.jobs = make(map[*links.Sender]heldJob)
 	}
-	h.jobs[s] = h.conn.Now
+	h.jobs[s] = heldJob{h.conn.Now, timeout}
 	if timeout > h.timeout {
 		h.timeout, h.deadline = timeout, h.conn.Now+int64(timeout)
 	}
 }
 
-// firstJob returns when the first job of s came, unless the client has discharged the transaction. H may be nil.
-func (h *holding) firstJob(s *links.Sender) (at int64, has bool) {
+// firstJob returns the first job of s, unless the client has discharged the transaction. H may be nil.
+func (h *holding) firstJob(s *links.Sender) (job heldJob, has bool) {
 	if h != nil && h.x.state <= failed {
-		at, has = h.jobs[s]
+		job, has = h.jobs[s]
 	}
-	return at, has
+	return job, has
 }
 
 // Prepare implements Work.

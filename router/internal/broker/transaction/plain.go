@@ -295,10 +295,17 @@ func (p *Plain) Retire(s *links.Sender, d *transport.Disposition, c links.HeldCo
 	return true
 }
 
-// HoldsJob is for links.Sender.UncommittedSince. A transaction that has timed out still counts.
+// Package links looks for these methods.
+var _ interface {
+	HoldsJob(*links.Sender, int64) bool
+	RecallJobs(*links.Sender)
+} = (*Plain)(nil)
+
+// HoldsJob is for links.Sender.UncommittedSince. A job counts as younger by what its transaction may last beyond the
+// queue's timeout. A transaction that has timed out still counts.
 func (p *Plain) HoldsJob(s *links.Sender, limit int64) bool {
 	for _, x := range p.table.open {
-		if since, has := x.holding.firstJob(s); has && since <= limit {
+		if job, has := x.holding.firstJob(s); has && job.since+int64(x.holding.timeout-job.timeout) <= limit {
 			return true
 		}
 	}

@@ -15,15 +15,18 @@ func (c *Connection) leftovers() leftover.Account {
 	return c.router.leftovers.Account(string(c.Tenant), c.User)
 }
 
-// jobSender returns nil unless a link can leave jobs behind. To is nil for an anonymous link.
-func (c *Client) jobSender(of *Connection, to *forward.Address) *leftover.JobSender {
-	if c.peer.Private || c.peer.Router || c.peer.Broker {
+// A jobSender is a link with a target that can leave jobs behind.
+type jobSender struct {
+	leftover.Sender
+	to *forward.Address
+}
+
+// newJobSender returns nil unless to is a work queue or may lead to one.
+func newJobSender(to *forward.Address) *jobSender {
+	if !to.Spreads() && !to.Control().Treatment().WorkQueue {
 		return nil
 	}
-	if to != nil && !to.Spreads() && !to.Control().Treatment().WorkQueue {
-		return nil
-	}
-	return &leftover.JobSender{User: of.leftovers()}
+	return &jobSender{to: to}
 }
 
 // JobOwners lists the users whose new senders are held back, because earlier ones have left too many jobs.

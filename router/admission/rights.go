@@ -31,8 +31,8 @@ func managed(text string) bool {
 type guard struct {
 	links.Forwarder
 	of      *Connection
-	manages bool                // the address is that of management
-	jobs    *leftover.JobSender // nil unless the link can leave jobs behind
+	manages bool       // the address is that of management
+	jobs    *jobSender // may be nil
 }
 
 var _ interface {
@@ -76,8 +76,9 @@ func (g *guard) ExplainGate(r *links.Receiver) (gate links.Gate, reason links.Wa
 	} else {
 		gate = g.GateFor(r)
 	}
-	if g.jobs != nil && (gate == links.GateOpen || gate == links.GateLimited) {
-		if forJobs := g.jobs.Gate(r); forJobs != links.GateOpen {
+	if s := g.jobs; s != nil && !s.Admitted() && (gate == links.GateOpen || gate == links.GateLimited) {
+		forJobs := s.Gate(r, g.of.leftovers(), links.GateOpen, s.to.Measure().Waiting > 0)
+		if forJobs != links.GateOpen {
 			return forJobs, "departed-senders"
 		}
 	}
@@ -88,7 +89,9 @@ func (g *guard) ExplainGate(r *links.Receiver) (gate links.Gate, reason links.Wa
 func (g *guard) Leave(r *links.Receiver) {
 	g.Forwarder.Leave(r)
 	if g.jobs != nil {
-		g.jobs.Leave(r)
+		g.jobs.Leave(r, g.of.leftovers(), "")
+	} else if !r.Anonymous() && r.Jobs() > 0 { // its target has become a work queue
+		new(leftover.Sender).Leave(r, g.of.leftovers(), "")
 	}
 }
 

@@ -202,6 +202,9 @@ func (n *Anonymous) admit(a *Address, r *links.Receiver, batch []*links.Delivery
 	}
 	if !r.Peer().Router {
 		n.detectService(r, a)
+		if n.credit.Rejects(r, n.User) {
+			batch = n.rejectWaitingJobs(a, r, batch)
+		}
 		if a.replies != nil {
 			batch = a.admitReplies(links.Singly(batch), r.IsService(), r.Conn())
 		}

@@ -3,6 +3,7 @@ package forward
 import (
 	"slices"
 
+	"sluice/amqp"
 	"sluice/links"
 	"sluice/router/internal/forwarding/leftover"
 )
@@ -14,8 +15,7 @@ import (
 // anonymousCredit is the state of that limit.
 type anonymousCredit struct {
 	recounted bool // the user's account was brought up to date for this link
-	unlimited bool
-	retry     leftover.Retry
+	leftover.Sender
 }
 
 // limitedBacklog is how many bytes a limited link may have undelivered and still get credit. It stands in for the
@@ -35,16 +35,46 @@ func (n *Anonymous) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason
 		c.recounted = true
 		n.User.Recount()
 	}
-	c.unlimited = c.unlimited || !n.User.Wait(r)
-	if c.unlimited {
+	if c.Admitted() {
 		return links.GateOpen, ""
 	}
-	if !n.backedUp(r) && !leftover.Exhausted(n.User, r.Conn().Holder().Pool()) {
-		c.retry.Stop()
-		return links.GateLimited, waitDepartedSenders
+	gate := links.GateLimited
+	switch {
+	case !n.User.Wait(r):
+		gate = links.GateOpen
+	case n.backedUp(r), leftover.Exhausted(n.User, r.Conn().Holder().Pool()):
+		gate = links.GateFull
 	}
-	c.retry.Start(r)
-	return links.GateFull, waitDepartedSenders
+	gate = c.Gate(r, n.User, gate, false)
+	if gate == links.GateOpen {
+		return gate, ""
+	}
+	return gate, waitDepartedSenders
+}
+
+// rejectWaitingJobs returns the rest of the batch. That includes pre-settled jobs, whose sender would not hear of it.
+func (n *Anonymous) rejectWaitingJobs(a *Address, r *links.Receiver, batch []*links.Delivery) []*links.Delivery {
+	noWorker := a.Gate() == links.GateClosed && a.hooks.Beyond == nil // an edge router may not know yet
+	if !a.Control().Treatment().WorkQueue || !noWorker && a.Measure().Waiting == 0 {
+		return batch
+	}
+	refusal := amqp.Errorf(amqp.CondResourceLimitExceeded,
+		"the job would have to wait, and unfinished jobs already fill the router's memory; start their workers, or raise memoryLimit")
+	return slices.DeleteFunc(links.Singly(batch), func(d *links.Delivery) bool {
+		if d.Presettled() {
+			return false
+		}
+		n.refuse(r, []*links.Delivery{d}, refusal)
+		return true
+	})
+}
+
+// onlyQueue returns the key of the address that has got all messages of the link, or "".
+func (n *Anonymous) onlyQueue() string {
+	if n.first == nil || n.first.resolves() {
+		return ""
+	}
+	return n.first.Key
 }
 
 // backedUp reports whether more messages of a limited link would probably wait.

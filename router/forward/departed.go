@@ -13,9 +13,9 @@ import (
 // Leave implements links.Forwarder.
 func (n *Anonymous) Leave(r *links.Receiver) {
 	n.User.Forget(r)
-	n.credit.retry.Stop()
 	n.gone = true
 	n.chargeUser(r)
+	n.credit.Leave(r, n.User, n.onlyQueue())
 	n.Stats.inherit(r)
 	n.inheritedDrops = r.Dropped()
 }

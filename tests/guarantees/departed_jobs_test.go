@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
@@ -117,6 +118,60 @@ func TestDeparted_JobsHoldBackOnlyTheirOwner(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Producers go on until they are held back or rejected. A worker of the same user must still be able to send.
+func TestDeparted_JobsLeaveHealthyQueuesOpen(t *testing.T) {
+	const queues = 16
+	for _, anonymous := range []bool{false, true} {
+		t.Run(fmt.Sprint("anonymous=", anonymous), func(t *testing.T) {
+			withFleet(t, 32<<20, []string{"A"}, func(f fleet) {
+				f.anonymous = anonymous
+				for i := range queues {
+					f.hungReceiver(f.far, device(i), slowCredit)
+				}
+				for i := 0; f.leaveJobs(device(i%queues), 1, 200_000) > 0; i++ {
+					if f.messages[len(f.messages)-1].outcome == messaging.StateRejected {
+						break
+					}
+					if f.near.router.Memory().Short() {
+						f.Fatalf("memory is short after %d jobs", i)
+					}
+				}
+				f.wantFlowing("devices/healthy")
+				f.wantFlowing("plain")
+				for i := range queues {
+					f.worker(f.far, device(i), 10, 0)
+				}
+				f.sleep(timeout)
+			})
+		})
+	}
+}
+
+func TestDeparted_JobsCountAfterReload(t *testing.T) {
+	const queues = 18
+	p := path{routers: []string{"A"}, configure: func(o *bubble.Options) { o.MemoryLimit = 32 << 20 }}
+	executeWithoutLedger(t, cell{path: p}, func(r *run) {
+		for i := range queues {
+			r.hungReceiver(r.far, device(i), slowCredit)
+			r.readySender(r.near, device(i))
+		}
+		r.unlocked(func() { r.near.router.ReloadWith(config.Address{Prefix: "devices", WorkQueue: true}) })
+		for i, s := range r.senders {
+			sendTo(s, 16, 60_000, device(i))
+			r.sleep(tick)
+			s.conn.close()
+		}
+		r.sleep(timeout)
+		if texts := fmt.Sprint(r.problems(measure.ShortMemory)); !strings.Contains(texts, "MiB of jobs") {
+			r.Errorf("the problems are %s, want one about the jobs", texts)
+		}
+		for i := range queues {
+			r.worker(r.far, device(i), 10, 0)
+		}
+		r.sleep(timeout)
+	})
 }
 
 func TestDeparted_TenantsDoNotShareAnAccount(t *testing.T) {

@@ -1,11 +1,13 @@
 package leftover
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
 	"sluice/amqp/clock"
+	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
 )
@@ -19,11 +21,13 @@ const (
 	ofUser
 	ofTenant
 	scopes
+	ofAnonymous // the part of that target which has gone to one queue
 )
 
 const (
-	// endedLinkBytes is about what a job keeps alive of its link and connection.
-	endedLinkBytes = 8 << 10
+	// About what jobs keep alive of their link and its connection.
+	endedLinkBytes  = 1 << 10
+	connectionBytes = 7 << 10
 	// recountPause is how long a recount is good for, per link, so that recounts take little of the CPU time.
 	recountPause = 10 * time.Microsecond
 )
@@ -43,6 +47,7 @@ type jobSum struct {
 	links   int
 	bytes   int64
 	largest int64 // the bytes of its largest part
+	excess  int64 // the bytes that were sent beyond the mark
 }
 
 // weight counts the largest part as at most a quarter of the mark, so that it does not stop the others. S may be nil.
@@ -53,15 +58,18 @@ func (s *jobSum) weight(mark int64) int64 {
 	return s.bytes - s.largest + min(s.largest, mark/4)
 }
 
+func (s *jobSum) exceeds(allowance int64) bool { return s != nil && s.excess >= allowance }
+
 // A jobLink is a link that has ended with jobs.
 type jobLink struct {
 	link      *links.Receiver
-	meanBytes int64 // of its messages
-	sums      [scopes]*jobSum
+	meanBytes int64     // of its messages
+	excess    bool      // it ended beyond the mark
+	sums      []*jobSum // each is a part of the next
 }
 
 // count adds the link to its sums, unless it is done.
-func (l jobLink) count() (done bool) {
+func (c *jobCharges) count(l jobLink) (done bool) {
 	unrouted := l.link.Undelivered() > 0 // read first, since pending messages become jobs later
 	jobs := l.link.Jobs()
 	if jobs == 0 && !unrouted {
@@ -70,11 +78,18 @@ func (l jobLink) count() (done bool) {
 	bytes := min(jobs*l.meanBytes, l.link.Conn().Holder().Held()) + jobs*DeliveryBytes
 	if jobs > 0 {
 		bytes += endedLinkBytes
+		if conn := l.link.Conn(); !c.counted[conn] {
+			c.counted[conn] = true
+			bytes += connectionBytes
+		}
 	}
 	var part int64
 	for _, s := range l.sums {
 		s.links++
 		s.bytes += bytes
+		if l.excess {
+			s.excess += bytes
+		}
 		s.largest, part = max(s.largest, part), s.bytes
 	}
 	return false
@@ -84,21 +99,22 @@ func (l jobLink) count() (done bool) {
 type jobCharges struct {
 	links     []jobLink
 	sums      map[jobKey]*jobSum
+	counted   map[*transport.Conn]bool
 	goodUntil int64 // by clock.Now
 }
 
-func (c *jobCharges) add(r *links.Receiver, keys [scopes]jobKey) {
+func (c *jobCharges) add(r *links.Receiver, keys []jobKey, excess bool) {
 	if c.sums == nil {
-		c.sums = make(map[jobKey]*jobSum)
+		c.sums, c.counted = make(map[jobKey]*jobSum), make(map[*transport.Conn]bool)
 	}
-	l := jobLink{link: r, meanBytes: int64(r.Counters.Bytes / max(r.Counters.Deliveries, 1))}
-	for i, key := range keys {
+	l := jobLink{link: r, excess: excess, meanBytes: int64(r.Counters.Bytes / max(r.Counters.Deliveries, 1))}
+	for _, key := range keys {
 		if c.sums[key] == nil {
 			c.sums[key] = new(jobSum)
 		}
-		l.sums[i] = c.sums[key]
+		l.sums = append(l.sums, c.sums[key])
 	}
-	l.count()
+	c.count(l)
 	c.links = append(c.links, l)
 }
 
@@ -107,7 +123,8 @@ func (c *jobCharges) recount() {
 	for _, s := range c.sums {
 		*s = jobSum{}
 	}
-	c.links = slices.DeleteFunc(c.links, jobLink.count)
+	clear(c.counted)
+	c.links = slices.DeleteFunc(c.links, c.count)
 	maps.DeleteFunc(c.sums, func(_ jobKey, s *jobSum) bool { return s.links == 0 })
 	c.goodUntil = clock.Now() + int64(len(c.links))*int64(recountPause)
 	if len(c.links) == 0 {
@@ -124,12 +141,16 @@ func (c *jobCharges) gate(keys [scopes]jobKey, memory *buffers.Pool) links.Gate 
 		mark = 2 * defaultMemory // links are limited from half of the mark
 	}
 	own := c.sums[keys[ofTarget]].weight(mark)
+	lastResort := memory.Limit() != 0 && memory.Free() < memory.Limit()/8
+	if s := c.sums[keys[ofTarget]]; s != nil && lastResort {
+		own = s.bytes
+	}
 	if !anonymous { // an anonymous link may be for other addresses
 		own = max(own, c.sums[keys[ofUser]].weight(mark))
 	}
 	tenantFull := memory.Limit() != 0 && c.sums[keys[ofTenant]].weight(mark) >= 2*mark
 	// Users outside tenants have nothing in common, so they stop together only as the last resort.
-	together := keys[ofTenant].tenant != "" || memory.Free() < memory.Limit()/8
+	together := keys[ofTenant].tenant != "" || lastResort
 	switch {
 	case own >= mark, tenantFull && together:
 		return links.GateFull
@@ -148,31 +169,28 @@ func limitsJobs(target string, memory *buffers.Pool) bool {
 	return Exhausted(Account{}, memory)
 }
 
-// A JobSender is a client's link that may send jobs. It is guarded by the lock of its connection.
-type JobSender struct {
-	User     Account
-	admitted bool // from then on, its credit and the quota of its connection bound it
-	retry    Retry
-}
+// A restraint says how far jobs hold back a new link. Stopping all at the mark would stop workers that send, and then
+// nothing drains. So links go on to where their messages get through, with an allowance for what they leave regardless.
+type restraint uint8
 
-// Gate decides whether the link gets the credit that its address would give. If not, the link is woken to ask again.
-func (s *JobSender) Gate(r *links.Receiver) links.Gate {
-	if s.admitted {
-		return links.GateOpen
-	}
-	gate := s.User.jobGate(r.Info().Key, r.Conn().Holder().Pool())
-	s.admitted = gate == links.GateOpen
-	if gate == links.GateFull || gate == links.GateLimited && r.Undelivered() > 0 {
-		s.retry.Start(r)
-		return links.GateFull
-	}
-	s.retry.Stop()
-	return gate
-}
+const (
+	unrestrained restraint = iota
+	slowed
+	beyondMark
+	rejecting // half of the allowance is spent
+	stopped
+)
 
-func (a Account) jobGate(target string, memory *buffers.Pool) links.Gate {
+// allowanceDivisor gives a user's allowance from the memory limit. A tenant has twice as much.
+const allowanceDivisor = 32
+
+func (a Account) restraint(r *links.Receiver) restraint {
+	if !a.ownsJobs(r) {
+		return unrestrained
+	}
+	target, memory := r.Info().Key, r.Conn().Holder().Pool()
 	if !limitsJobs(target, memory) {
-		return links.GateOpen
+		return unrestrained
 	}
 	a.ledger.mu.Lock()
 	defer a.ledger.mu.Unlock()
@@ -180,20 +198,25 @@ func (a Account) jobGate(target string, memory *buffers.Pool) links.Gate {
 	if c.gate(keys, memory) != links.GateOpen && clock.Now() >= c.goodUntil {
 		c.recount()
 	}
-	return c.gate(keys, memory)
+	allowance := cmp.Or(memory.Limit(), 2*defaultMemory) / allowanceDivisor
+	user, tenant := c.sums[keys[ofUser]], c.sums[keys[ofTenant]]
+	switch gate := c.gate(keys, memory); {
+	case gate == links.GateOpen:
+		return unrestrained
+	case gate == links.GateLimited:
+		return slowed
+	case user.exceeds(allowance), tenant.exceeds(2 * allowance):
+		return stopped
+	case user.exceeds(allowance / 2), tenant.exceeds(allowance):
+		return rejecting
+	}
+	return beyondMark
 }
 
-// Leave charges the user with the jobs of the link, which has ended.
-func (s *JobSender) Leave(r *links.Receiver) {
-	s.retry.Stop()
-	if r.Undelivered() == 0 && r.Jobs() == 0 {
-		return
-	}
-	l := s.User.ledger
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.jobs.add(r, s.User.jobKeys(r.Info().Key))
-	l.scheduleSweep()
+// ownsJobs reports whether the user answers for the jobs of r.
+func (a Account) ownsJobs(r *links.Receiver) bool {
+	p := r.Peer()
+	return a.ledger != nil && r.Endpoint() != nil && !p.Private && !p.Router && !p.Broker
 }
 
 // A JobOwner is a user whose new links are held back for jobs.

@@ -22,6 +22,8 @@ func TestJobsHoldBackAsFewAsPossible(t *testing.T) {
 		{"several queues", "a", "q", 14, sums{{}, {6, 1}, {6, 6}}, links.GateLimited},
 		{"many queues", "a", "q", 14, sums{{}, {12, 1}, {12, 12}}, links.GateFull},
 		{"anonymous beside many queues", "a", "", 14, sums{{}, {12, 1}, {12, 12}}, links.GateOpen},
+		{"anonymous beside one full queue", "a", "", 14, sums{{25, 25}, {25, 25}, {25, 25}}, links.GateOpen},
+		{"which takes all memory", "a", "", 4, sums{{25, 25}, {25, 25}, {25, 25}}, links.GateFull},
 		{"another user", "a", "q", 14, sums{{}, {}, {25, 25}}, links.GateOpen},
 		{"many users", "a", "q", 14, sums{{}, {}, {25, 1}}, links.GateFull},
 		{"many users without a tenant", "", "q", 14, sums{{}, {}, {25, 1}}, links.GateLimited},

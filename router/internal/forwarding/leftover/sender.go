@@ -1,0 +1,71 @@
+package leftover
+
+import (
+	"slices"
+	"time"
+
+	"sluice/amqp/transport"
+	"sluice/links"
+)
+
+const (
+	minRetry = time.Millisecond
+	maxRetry = time.Second
+)
+
+// A Sender limits a new link for what its user has left behind. It is guarded by the lock of the link's connection.
+type Sender struct {
+	admitted  bool
+	restraint restraint // at the last Gate
+
+	// A link can wait for several addresses, a broker or memory, so it polls.
+	retry   transport.Timer
+	backoff time.Duration
+}
+
+// Admitted reports whether the gate has been open. From then on, only its credit and its connection's quota bound the link.
+func (s *Sender) Admitted() bool { return s.admitted }
+
+// Gate narrows the gate of a link that is not admitted. Backlog says that jobs wait at its target. A link that gets no
+// credit is woken to ask again.
+func (s *Sender) Gate(r *links.Receiver, user Account, gate links.Gate, backlog bool) links.Gate {
+	s.restraint = user.restraint(r)
+	switch {
+	case gate == links.GateFull, s.restraint == stopped,
+		s.restraint >= beyondMark && (backlog || r.Jobs() > 0),
+		s.restraint >= slowed && r.Undelivered() > 0:
+		if !s.retry.Running() {
+			s.backoff = min(max(s.backoff*5/4, minRetry), maxRetry)
+			s.retry.Set(r.Conn(), s.backoff, r.Relieve)
+		}
+		return links.GateFull
+	case s.restraint >= slowed:
+		gate = links.GateLimited
+	}
+	s.retry.Stop()
+	s.admitted, s.backoff = gate == links.GateOpen, 0
+	return gate
+}
+
+// Rejects reports whether a job of an anonymous link must not wait. It may always wait behind those of the same link.
+func (s *Sender) Rejects(r *links.Receiver, user Account) bool {
+	return s.restraint >= beyondMark && r.Jobs() == 0 && user.restraint(r) >= rejecting
+}
+
+// Leave charges the user with the jobs of the link, which has ended. Queue is the key of an anonymous link's only address, or "".
+func (s *Sender) Leave(r *links.Receiver, user Account, queue string) {
+	s.retry.Stop()
+	if !user.ownsJobs(r) || r.Undelivered() == 0 && r.Jobs() == 0 {
+		return
+	}
+	nested := user.jobKeys(r.Info().Key)
+	keys := nested[:]
+	if queue != "" {
+		keys = slices.Insert(keys, 0, jobKey{ofAnonymous, user.key.tenant, user.key.user, queue})
+	}
+	l := user.ledger
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.jobs.add(r, keys, s.restraint >= beyondMark)
+	l.scheduleSweep()
+}

@@ -79,13 +79,8 @@ func (d *Delivery) RefusedBy(o *Outlet) bool {
 	return d.attempts != nil && d.attempts.round.hasTried(o)
 }
 
-// Review brings the round up to date with the outlets that the message may go to. With sweep, it has waited for one more
-// of those.
-func (d *Delivery) Review(outlets iter.Seq[*Outlet], sweep bool) Round {
-	return d.Job().Review(outlets, sweep, 0)
-}
-
-// Review is that of Delivery, at an address that tries a failing job for a period.
+// Review brings the round up to date with the outlets that the message may go to, at an address that tries a failing job
+// for a period. With sweep, it has waited for one more of those.
 func (j job) Review(outlets iter.Seq[*Outlet], sweep bool, period time.Duration) Round {
 	d, t := j.d, j.d.attempts
 	if t == nil || t.state == RoundFinal {

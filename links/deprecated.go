@@ -1,6 +1,10 @@
 package links
 
-import "sluice/amqp/transport"
+import (
+	"iter"
+
+	"sluice/amqp/transport"
+)
 
 // Park is the former name of Delivery.Compact.
 //
@@ -87,3 +91,10 @@ func (u Upload) AbortDeadlocked() { u.From.breakCycle() }
 //
 // Deprecated: Use [transport.Conn.Wake].
 func Kick(c *transport.Conn) { c.Wake(nil) }
+
+// Review brings the round up to date, as at an address without a retry period.
+//
+// Deprecated: Use the method of [Delivery.Job].
+func (d *Delivery) Review(outlets iter.Seq[*Outlet], sweep bool) Round {
+	return d.Job().Review(outlets, sweep, 0)
+}

@@ -78,12 +78,18 @@ func (l deadLetters) queueLocked() *queue {
 	return nil
 }
 
+// maxMoves bounds the dead letters, which may be those of other senders, that are moved under the lock of a connection.
+const maxMoves = 256
+
 // flush moves as many dead letters as there is room for. It is called under no lock of an address.
 func (l deadLetters) flush(by *transport.Conn) {
 	a := l.a
 	a.mu.Lock()
 	defer a.unlock(by)
-	for q := l.queueLocked(); q != nil; q = l.queueLocked() {
+	for q, moved := l.queueLocked(), 0; q != nil; q, moved = l.queueLocked(), moved+1 {
+		if by != nil && moved == maxMoves {
+			break // the next sweep moves the rest
+		}
 		d, setting, router := a.waits.pop(q, a.remote).d, a.DeadLetter, l.routerLocked()
 		a.Kept(1) // so that the address is not taken for empty
 		a.mu.Unlock()

@@ -78,7 +78,7 @@ func (a *Address) rematch(by *transport.Conn) {
 		a.watermark(by)
 	}
 	dropIfNowhere := func(q *queue) {
-		mixed := a.keepsJobsLocked() && !a.WorkQueue // only the dead letters of a waypoint stay
+		mixed := a.keepsJobsLocked() && !a.WorkQueue // only dead letters stay
 		if q.count > 0 && a.dests.nowhere(q) && (mixed || !a.staysLocked(q.head())) {
 			a.dropIf(q, causeNoReceiver, func(d *links.Delivery) bool { return !a.staysLocked(d) })
 			a.watermark(by) // the others have room

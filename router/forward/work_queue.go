@@ -32,9 +32,10 @@ func (a *Address) ensureWorkersLocked() *workers {
 	return a.workers
 }
 
-// keepsJobsLocked reports whether the address is a work queue, or a waypoint that has dead letters.
+// keepsJobsLocked reports whether the address is a work queue, or may have dead letters although it is none: a
+// waypoint, or one whose section has changed.
 func (a *Address) keepsJobsLocked() bool {
-	return a.WorkQueue || a.Ingress != a.Egress && a.workers != nil && a.workers.lingers
+	return a.WorkQueue || a.workers != nil && a.workers.lingers
 }
 
 // enterJobLocked marks a message that comes, or comes back, if this is a work queue. A broker deals with failures itself.

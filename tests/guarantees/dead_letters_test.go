@@ -41,6 +41,7 @@ func TestDeadLetters(t *testing.T) {
 		"ReaderRejects": {senderHearsTheReader, q},
 		"Full":          {deadLettersHoldTheirSenderBack, config.Address{DeadLetterAddress: dead, WaitingHighCount: 40, WaitingLowCount: 20}},
 		"Waypoint":      {deadLettersWaitForTheirBroker, config.Address{DeadLetterAddress: brokerQueue}},
+		"Reload":        {deadLettersOutlastTheirSection, q},
 		"NoTarget":      {jobWithoutATargetIsRejected, config.Address{DeadLetterAddress: "plain"}},
 	})
 }
@@ -168,6 +169,15 @@ func deadLettersWaitForTheirBroker(f *fixture) {
 	f.wantDropped(0)
 }
 
+func deadLettersOutlastTheirSection(f *fixture) {
+	f.failingWorker(f.far, 1, badInput, everyJob)
+	job := f.send(f.newSender(), 1, 100, traits{})
+	f.sleep(propagation)
+	f.unlocked(func() { f.near.router.ReloadWith(config.Address{Prefix: dead}) })
+	f.sleep(5 * time.Second)
+	f.wantReceived(f.deadLetterReader(f.far, "q rejected 1 app:bad-input: no such file"), job)
+}
+
 // Management can remove the section of a target.
 func jobWithoutATargetIsRejected(f *fixture) {
 	f.failingWorker(f.far, 1, badInput, everyJob)
@@ -178,18 +188,27 @@ func jobWithoutATargetIsRejected(f *fixture) {
 }
 
 func TestDeadLetters_StayInTheirTenant(t *testing.T) {
-	p := path{routers: []string{"A"}, configure: func(o *bubble.Options) {
-		o.Addresses = []config.Address{{Pattern: "*/q", WorkQueue: true, DeadLetterAddress: dead}, {Pattern: "#/" + dead, WorkQueue: true}}
-		o.Vhosts = []config.Vhost{allowTargets("$default", "*"), allowTargets("acme", "*")}
-	}}
-	f := fixture{addressKind: addressKind{target: "q", source: "q"}}
-	f.execute(t, cell{path: p, size: small}, func(f *fixture) {
-		tenant := site{router: f.near.router, hostname: "acme"}
-		stranger, reader := f.worker(f.near, dead, 10, 0), f.deadLetterReader(tenant, "q rejected 1")
-		f.failingWorker(tenant, 10, messaging.Rejected(nil), everyJob)
-		own := f.send(f.readySender(tenant, "q"), 1, 100, traits{})
-		operators := f.send(f.readySender(f.near, "acme/q"), 1, 100, traits{})
-		f.wantReceived(reader, own, operators)
-		f.wantReceived(stranger)
-	})
+	for _, byPolicy := range []bool{true, false} {
+		p := path{routers: []string{"A"}, configure: func(o *bubble.Options) {
+			o.Addresses = []config.Address{{Pattern: "*/q", WorkQueue: true, DeadLetterAddress: dead}, {Pattern: "#/" + dead, WorkQueue: true}}
+			if byPolicy {
+				o.Vhosts = []config.Vhost{allowTargets("$default", "*"), allowTargets("acme", "*")}
+			} else {
+				o.Configure = func(c *config.Config) { c.Listeners[0].MultiTenant = true }
+			}
+		}}
+		t.Run(fmt.Sprint("policy=", byPolicy), func(t *testing.T) {
+			f := fixture{addressKind: addressKind{target: "q", source: "q"}}
+			f.execute(t, cell{path: p, size: small}, func(f *fixture) {
+				tenant := site{router: f.near.router, hostname: "acme"}
+				reader := f.deadLetterReader(tenant, "q rejected 1")
+				f.failingWorker(tenant, 10, messaging.Rejected(nil), everyJob)
+				all := []batch{f.send(f.readySender(tenant, "q"), 1, 100, traits{})}
+				if byPolicy { // an operator's job too
+					all = append(all, f.send(f.readySender(f.near, "acme/q"), 1, 100, traits{}))
+				}
+				f.wantReceived(reader, all...)
+			})
+		})
+	}
 }

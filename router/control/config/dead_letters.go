@@ -26,6 +26,9 @@ func (b *builder) checkDeadLetters() {
 		}
 		for _, tenant := range c.tenantsOf(a) {
 			if err := followDeadLetters(a, tenant, sections); err != nil {
+				if tenant != "" {
+					err = fmt.Errorf("dead letters stay within their tenant, and %w", err)
+				}
 				b.mistake(a.Pos, "deadLetterAddress %s of %s: %v", quoted(a.DeadLetterAddress), spelling(a.Prefix, a.Pattern), err)
 				break
 			}
@@ -33,26 +36,26 @@ func (b *builder) checkDeadLetters() {
 	}
 }
 
-// tenantsOf returns the prefixes of the tenants whose queues a section matches, or else the empty one. A wildcard stands for
-// the tenants of a multiTenant listener.
+// tenantsOf returns the prefixes of the tenants whose queues a section matches, and the empty one for other queues.
+// A wildcard stands for the tenants of a multiTenant listener.
 func (c *Config) tenantsOf(a *Address) (tenants []string) {
-	text := a.Prefix + a.Pattern
+	text := a.Match.String() + "/"
 	matchesAll := strings.HasPrefix(a.Pattern, address.AnyToken) || strings.HasPrefix(a.Pattern, address.AnyTokens)
 	multiTenant := slices.ContainsFunc(c.Listeners, func(l Listener) bool { return l.MultiTenant })
 	for i := range c.Vhosts {
 		v := &c.Vhosts[i]
 		tenant := v.Hostname + "/"
-		if v.Tenant && matchesAll || (v.Tenant || multiTenant) && strings.HasPrefix(text+"/", tenant) {
+		if v.Tenant && matchesAll || (v.Tenant || multiTenant) && strings.HasPrefix(text, strings.ReplaceAll(tenant, ".", "/")) {
 			tenants = append(tenants, tenant)
 		}
 	}
-	switch {
-	case tenants != nil:
-		return tenants
-	case multiTenant && matchesAll:
-		return []string{address.AnyToken + "/"}
+	if tenants == nil && multiTenant && matchesAll {
+		tenants = []string{address.AnyToken + "/"}
 	}
-	return []string{""}
+	if tenants == nil || strings.HasPrefix(a.Pattern, address.AnyTokens) {
+		tenants = append(tenants, "")
+	}
+	return tenants
 }
 
 // followDeadLetters follows those of a section. Other mistakes than a loop are reported for the section that has them.

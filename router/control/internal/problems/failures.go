@@ -77,7 +77,8 @@ func (s *Snapshot) failingAtReceivers(group []*failures.Report) measure.Problem 
 	if len(receivers) > 1 {
 		p.Text += fmt.Sprintf(", the most of %d failing receivers", len(receivers))
 	}
-	p.Advice = "Fix or stop that receiver. If a poison message keeps returning, reject it or limit its deliveries"
+	p.Advice = "Fix or stop that receiver. A work queue tries each job again for its retrySeconds; " +
+		"elsewhere, reject a poison message that keeps returning, or limit its deliveries"
 	switch {
 	case group[0].Symptom == failures.Poison:
 		p.Text = fmt.Sprintf("a poison message keeps returning to %q at router %s, and has failed %s lately",

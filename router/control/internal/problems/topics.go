@@ -116,8 +116,7 @@ func (s *Snapshot) slowFiltersOf(backlogs []*FilterBacklog) measure.Problem {
 	}
 }
 
-// subscriptionLosses finds the subscriptions that have lost messages lately, those with the most first.
-// losses finds those of work queues or of subscriptions, the worst first.
+// losses finds the work queues or subscriptions that have lost messages lately, those with the most first.
 func (s *Snapshot) losses(jobs bool, describe func(Loss, *measure.Problem)) (list []finding) {
 	worstFirst := func(a, b Loss) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(b.Unevaluated, a.Unevaluated), cmp.Compare(a.Key, b.Key))

@@ -7,9 +7,9 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/router/address"
-	"sluice/router/admission"
 	"sluice/router/forward"
 	"sluice/router/internal/forwarding/deadletter"
+	"sluice/router/internal/forwarding/tap"
 	"sluice/router/table"
 )
 
@@ -40,7 +40,7 @@ func (h *Handler) Target(queue, setting string, sender *transport.Conn) (to *for
 // tenantOf returns the prefix of the tenant that a queue belongs to. Only its sender tells of one that a multiTenant
 // listener has made.
 func (h *Handler) tenantOf(queue string, sender *transport.Conn) string {
-	if c, ok := sender.Handler().(*admission.Connection); ok && c.Tenant != "" && strings.HasPrefix(queue, string(c.Tenant)) {
+	if c, ok := sender.Handler().(*tap.Peer); ok && c.Tenant != "" && strings.HasPrefix(queue, string(c.Tenant)) {
 		return string(c.Tenant)
 	}
 	if vhost, _, found := strings.Cut(queue, "/"); found && h.IsTenant(vhost) {

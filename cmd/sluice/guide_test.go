@@ -118,7 +118,7 @@ func parsed(words []string, whole bool) error {
 // what is redirected.
 func commandsOf(line string) (commands [][]string) {
 	var words []string
-	for _, m := range regexp.MustCompile(`'([^']*)'|"([^"]*)"|#.*|[|&;]|[<>] *\S+|[^\s'"|&;<>]+`).FindAllStringSubmatch(line, -1) {
+	for _, m := range regexp.MustCompile(`'([^']*)'|"([^"]*)"|#.*|[|&;]|[<>]+ *[^\s;]+|[^\s'"|&;<>]+`).FindAllStringSubmatch(line, -1) {
 		switch m[0][0] {
 		case '#', '<', '>':
 		case '|', '&', ';':

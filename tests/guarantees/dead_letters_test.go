@@ -173,7 +173,7 @@ func deadLettersOutlastTheirSection(f *fixture) {
 	f.failingWorker(f.far, 1, badInput, everyJob)
 	job := f.send(f.newSender(), 1, 100, traits{})
 	f.sleep(propagation)
-	f.unlocked(func() { f.near.router.ReloadWith(config.Address{Prefix: dead}) })
+	f.unlocked(func() { f.near.router.ReloadWith(config.Address{Pattern: dead}) })
 	f.sleep(5 * time.Second)
 	f.wantReceived(f.deadLetterReader(f.far, "q rejected 1 app:bad-input: no such file"), job)
 }

@@ -25,7 +25,7 @@ func (b *builder) checkDeadLetters() {
 			}
 		}
 		for _, tenant := range c.tenantsOf(a) {
-			if err := followDeadLetters(a, tenant, sections); err != nil {
+			if err := b.followDeadLetters(a, tenant, sections); err != nil {
 				if tenant != "" {
 					err = fmt.Errorf("dead letters stay within their tenant, and %w", err)
 				}
@@ -59,7 +59,7 @@ func (c *Config) tenantsOf(a *Address) (tenants []string) {
 }
 
 // followDeadLetters follows those of a section. Other mistakes than a loop are reported for the section that has them.
-func followDeadLetters(from *Address, tenant string, sections *address.Tree[*Address]) error {
+func (b *builder) followDeadLetters(from *Address, tenant string, sections *address.Tree[*Address]) error {
 	at := from
 	for step := 0; at != nil && at.DeadLetterAddress != ""; step++ {
 		name, _ := deadletter.Target(at.DeadLetterAddress, tenant)
@@ -69,6 +69,7 @@ func followDeadLetters(from *Address, tenant string, sections *address.Tree[*Add
 			return fmt.Errorf("this section matches %s too, so dead letters would loop; give it a work queue section of its own", target)
 		case at == from, step == deadletter.MaxChain:
 			return fmt.Errorf("dead letters would loop through %s; remove the deadLetterAddress of the last queue on their way", target)
+		case at == nil && b.part: // the section may be in force
 		case step == 0 && (at == nil || !at.keepsDeadLetters()):
 			return fmt.Errorf("%s is neither a work queue nor a balanced or closest waypoint; give it an address section with workQueue: yes", target)
 		}

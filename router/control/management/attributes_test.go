@@ -104,6 +104,9 @@ func testAttribute(t *testing.T, section string, a *schema.Attribute) {
 	if special, ok := meshEntities[a.Name]; ok {
 		base = special
 	}
+	if a.Name == "retrySeconds" || a.Name == "deadLetterAddress" {
+		base = attributes{"name": "e", "prefix": "a", "workQueue": true}
+	}
 	given := attributes{}
 	maps.Copy(given, base)
 	given[a.Name] = sampleOf(a, base[a.Name])
@@ -175,6 +178,9 @@ func loadFile(t *testing.T, section string, a attributes) *config.Config {
 			}
 			doc = append(doc, [2]any{target, e})
 		}
+	}
+	if strings.HasSuffix(t.Name(), ".deadLetterAddress") {
+		doc = append(doc, [2]any{"address", attributes{"prefix": "sample", "workQueue": true}})
 	}
 	if a["saslPlugin"] != nil {
 		delete(a, "saslMechanisms") // it cannot check EXTERNAL

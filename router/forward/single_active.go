@@ -140,12 +140,6 @@ func (c *candidacy) hasRival(key string) bool {
 	return c.board != nil && len(c.board.Older(key, math.MaxInt64)) > 0
 }
 
-// inMesh reports whether there is another interior router, through which a standby could take over.
-func (c *candidacy) inMesh() bool {
-	b, ok := c.board.(*election.Board)
-	return ok && b.InMesh()
-}
-
 // hearRole takes the role that the peer of r gives this edge router, and returns links.Window.Yield. C may be nil.
 func (c *candidacy) hearRole(a *Address, r *links.Receiver, o links.Offer) (yield bool) {
 	if c == nil || !r.Peer().ByNeed {
@@ -169,9 +163,7 @@ func (c *candidacy) elect(a *Address, by *transport.Conn) (changed bool) {
 	}
 	if a.hooks.Active.isStopping() && (len(c.receivers) > 1 || c.hasRival(a.Key)) {
 		for _, s := range c.receivers {
-			if !c.isActive(s.Link()) || c.inMesh() {
-				s.Link().AnnounceStop(by)
-			}
+			s.Link().AnnounceStop(by)
 		}
 	}
 	at := now(nil)

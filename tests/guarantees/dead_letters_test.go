@@ -37,6 +37,7 @@ func TestDeadLetters(t *testing.T) {
 		"Rejected":      {jobsBecomeDeadLetters(badInput, 100, "q rejected 1 app:bad-input: no such file"), q},
 		"Large":         {jobsBecomeDeadLetters(badInput, 200<<10, "q rejected 1 app:bad-input: no such file"), q},
 		"Undeliverable": {jobsBecomeDeadLetters(messaging.Modified(true, true, nil), 100, "q undeliverable 1"), q},
+		"Unsent":        {jobsExpireOnTheirLink, q},
 		"NoReader":      {expiredJobsWaitForAReader, q},
 		"ReaderRejects": {senderHearsTheReader, q},
 		"Full":          {deadLettersHoldTheirSenderBack, config.Address{DeadLetterAddress: dead, WaitingHighCount: 40, WaitingLowCount: 20}},
@@ -123,6 +124,17 @@ func expiredJobsWaitForAReader(f *fixture) {
 	if w := f.deadLetterReader(f.far, "q expired 0"); len(w.received) != all.count {
 		f.Errorf("the reader has %v", w.received)
 	}
+	f.wantDropped(0)
+}
+
+func jobsExpireOnTheirLink(f *fixture) {
+	reader := f.deadLetterReader(f.far, "q expired 0")
+	f.bottleneck = slowWindow
+	f.attachReceivers()
+	s := f.newSender()
+	f.block(s)
+	f.send(s, 5, 100, traits{ttl: time.Second})
+	f.awaitReceived(3*sweepInterval, 5, reader)
 	f.wantDropped(0)
 }
 

@@ -70,6 +70,8 @@ func TestRetries(t *testing.T) {
 		"Prefetch":       {releasedPrefetchIsNotCharged, config.Address{}},
 		"HungPrefetch":   {prefetchOfAHungWorkerIsNotCharged, config.Address{UnsettledTimeout: time.Second}},
 		"Pollers":        {jobThatAllPollersReleaseEnds, config.Address{}},
+		"OrderedPolls":   {jobThatFailsEachPollEnds, config.Address{SingleActive: true}},
+		"Vacancy":        {vacancyIsNoWorker, config.Address{}},
 		"Closest":        {jobLeavesTheNearestWorker, config.Address{Distribution: config.Closest}},
 		"OwnRejection":   {workersRejectionRaisesNothing, config.Address{}},
 		"RoutersVerdict": {jobsThatTheRouterEndsAreNamed, config.Address{}},
@@ -269,6 +271,16 @@ func jobThatAllPollersReleaseEnds(f *fixture) {
 			break
 		}
 	}
+	f.wantRejected(job, "used up its attempts")
+}
+
+func vacancyIsNoWorker(f *fixture) {
+	poller, s := f.worker(f.far, f.source, 1, 0, asQueue), f.newSender()
+	f.send(s, 1, 100, traits{})
+	f.failingWorker(f.far, 1, deliveryFailed, everyJob)
+	poller.close()
+	job := f.send(s, 1, 100, traits{})
+	f.sleep(5 * time.Second)
 	f.wantRejected(job, "used up its attempts")
 }
 

@@ -71,7 +71,8 @@ func TestSingleActive_OnlyReceiverOutlastsUplink(t *testing.T) {
 	})
 }
 
-func TestSingleActive_StandbyLeavesWithOnlyHub(t *testing.T) {
+// The hub elects at once when it is back, perhaps before the edge router has reconnected.
+func TestSingleActive_EdgeWaitsForItsOnlyHub(t *testing.T) {
 	executeWithoutLedger(t, cell{path: paths[3], size: small}, func(r *run) {
 		w := r.worker(r.far, serial, 1, 0)
 		r.wantRoles("active")
@@ -80,7 +81,10 @@ func TestSingleActive_StandbyLeavesWithOnlyHub(t *testing.T) {
 		r.unlocked(r.routers[0].Stop)
 		r.sleep(time.Second)
 		r.sender(r.far, serial).send(1)
-		r.awaitReceived(time.Second, 1, w)
+		if r.sleep(10 * time.Second); len(w.received) > 0 {
+			r.Error("the receiver has stayed active")
+		}
+		r.awaitReceived(10*time.Second, 1, w)
 	})
 }
 

@@ -200,7 +200,6 @@ func New(c Config) (*Network, error) {
 	c.Routes.Announce = n.routed
 	n.board.Self, n.board.Announce, n.board.LongestRTT = c.Engine.ID, n.announceCandidacy, n.longestRTT
 	n.board.Joining = c.Joining
-	n.board.InMesh = func() bool { return len(*n.ways.Load()) > 0 }
 	c.Table.Configure(func(s *forward.ActiveSet) { s.Board = &n.board })
 	return n, nil
 }

@@ -16,8 +16,6 @@ type Board struct {
 	// Announce begins or ends the announcement of a key. It is called under the lock of an address.
 	Announce   func(key string, on bool)
 	LongestRTT func() int64 // see RTT
-	// InMesh reports whether there is a path to another interior router.
-	InMesh func() bool
 	// Joining, if not nil, reports whether the router has just started and cannot know the other candidacies yet.
 	Joining func() bool
 

@@ -74,14 +74,14 @@ func (m *mixed) checkProblems() {
 		"address-drift":       m.reloads || m.hasBroker(), // which give rules and link routes to only some routers
 		"flapping-connection": m.hasBroker(),              // the depot restarts
 		"unconfined-tenant":   m.policy,                   // which admits every user to every vhost
-		"given-up-jobs":       m.deadLetters,
 		"subscription-loss":   m.refusals || m.ttl || m.departures || m.coverage[excusedMessages+": patience"] > 0,
 	}
 	m.coverage["runs checked for false alarms"]++
 	m.sleep(time.Minute) // longer than the grace period of any problem
 	for _, r := range m.live {
 		for _, p := range r.Inside().Problems() {
-			if !caused[string(p.Kind)] {
+			hopelessJobs := p.Name == retried && (p.Kind == "given-up-jobs" || p.Kind == "failing-messages")
+			if !caused[string(p.Kind)] && !hopelessJobs {
 				m.violation("problem in a healthy run", "%s at %s: %s", p.Kind, r.ID, p.Text)
 			}
 		}

@@ -80,7 +80,7 @@ func TestGuideSearch(t *testing.T) {
 		b.WaitFor("Delivery: Retries and poison messages")
 		atBothWidths(t, b, "search")
 		b.Click("Delivery: Retries and poison messages")
-		b.WaitFor("There is no dead-letter queue")
+		b.WaitFor("Have workers reject a poison message")
 	}
 	b.Do(chromedp.SendKeys("input[type=search]", "/../<b>xyzzy%"))
 	b.WaitFor("Nothing in the guide matches")

@@ -29,8 +29,12 @@ func newJobSender(to *forward.Address) *jobSender {
 	return &jobSender{to: to}
 }
 
-// JobOwners lists the users whose new senders are held back, because earlier ones have left too many jobs.
-func (rt *Router) JobOwners() []leftover.JobOwner { return rt.leftovers.JobOwners(rt.Table.Memory()) }
+// JobOwners calls f for the users whose new senders are held back, because earlier ones have left too many jobs.
+func (rt *Router) JobOwners(f func(tenant, user string, bytes int64)) {
+	for _, o := range rt.leftovers.JobOwners(rt.Table.Memory()) {
+		f(o.Tenant, o.User, o.Bytes)
+	}
+}
 
 // makeQueue makes a work queue that no link uses, and charges the user of a connection, which may be nil.
 func (rt *Router) makeQueue(name address.Address, from *Connection) (*forward.Address, *amqp.Error) {

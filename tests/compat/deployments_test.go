@@ -56,7 +56,11 @@ func TestDeployments(t *testing.T) {
 			}
 		}
 	}
-	runDeployments(t, versions, nearbyDeployments)
+	for _, v := range versions { // one at a time: before 0.6, a single slow answer makes a path count as long
+		for _, row := range nearbyDeployments {
+			runDeployments(t, []version{v}, []deploymentRow{row})
+		}
+	}
 	t.Parallel()
 	runDeployments(t, versions, deployments)
 }

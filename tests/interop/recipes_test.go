@@ -1,9 +1,11 @@
 package interop
 
 import (
+	"path/filepath"
 	"regexp"
 	"testing"
 
+	"sluice/tests/harness"
 	"sluice/tests/harness/terminal"
 )
 
@@ -18,4 +20,12 @@ func TestRecipes(t *testing.T) {
 			s.Recipe(name)
 		})
 	}
+}
+
+func TestRecipes_OfficeAndShops(t *testing.T) {
+	s := terminal.New(t)
+	s.InstallProton()
+	s.Install("node", "env", "NODE_PATH="+filepath.Join(harness.Root(), "tests/interop/rhea/node_modules"), rhea(t)[0])
+	s.Repeated = regexp.MustCompile(`^sluice send prices`)
+	s.Recipe("office-and-shops")
 }

@@ -17,7 +17,7 @@ var consoleBlock = regexp.MustCompile("(?ms)^```console\n(.*?)^```$")
 
 // Ports replaces the ports that the guide uses with free ones. The given pairs of old and new text take precedence.
 func (s *Terminal) Ports(oldnew ...string) *strings.Replacer {
-	for _, port := range []string{"55671", "55672", "5671", "5672", "5673", "5674"} {
+	for _, port := range []string{"55671", "55672", "5671", "5672", "5673", "5674", "5681"} {
 		oldnew = append(oldnew, port, strconv.Itoa(harness.FreePort(s.t)))
 	}
 	return strings.NewReplacer(oldnew...)
@@ -38,7 +38,7 @@ func (s *Terminal) Recipe(name string, oldnew ...string) {
 	s.t.Helper()
 	ports := s.Ports(oldnew...)
 	for _, file := range s.examples(harness.Root()) {
-		if !slices.Contains([]string{".yaml", ".json", ".py", ".java", ".xml", ".properties"}, filepath.Ext(file)) {
+		if !slices.Contains([]string{".yaml", ".json", ".py", ".js", ".java", ".xml", ".properties"}, filepath.Ext(file)) {
 			continue // such as what a reader's own attempt has left
 		}
 		to := filepath.Join(s.Dir, file)

@@ -4,6 +4,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,8 +70,13 @@ func TestAlerts(t *testing.T) {
 			if link := r.Annotations["runbook_url"]; link != page+r.Alert {
 				t.Errorf("%s: its page is %s", r.Alert, link)
 			}
-			if Alert(r.Alert) == "" {
-				t.Errorf("guide/monitoring.md has no section %s", r.Alert)
+			runbook := Alert(r.Alert)
+			if runbook == "" {
+				t.Errorf("guide/problems.md has no entry for %s", r.Alert)
+			}
+			kind := regexp.MustCompile(`sluice_problem\{kind="(.*?)"`).FindStringSubmatch(r.Expr)
+			if kind != nil && !strings.Contains(Alert(""), "### "+kind[1]+strings.TrimPrefix(runbook, r.Alert)) {
+				t.Errorf("%s: its runbook is not the entry for %s", r.Alert, kind[1])
 			}
 			delete(r.Annotations, "runbook_url")
 			if len(r.Annotations) != 2 || r.Annotations["summary"] == "" || r.Annotations["description"] == "" {

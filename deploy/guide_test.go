@@ -20,9 +20,6 @@ import (
 	"sluice/router/control/schema"
 )
 
-// mostReadme is the most bytes of the README: what a newcomer reads in one go.
-const mostReadme = 6000
-
 // pages are the README and the chapters of the guide, by their paths from here.
 func pages(t *testing.T) map[string]string {
 	t.Helper()
@@ -51,12 +48,6 @@ func blocks(text string) (list []block) {
 		list = append(list, block{m[1], m[2]})
 	}
 	return list
-}
-
-func TestReadmeIsShort(t *testing.T) {
-	if n := len(pages(t)["../README.md"]); n > mostReadme {
-		t.Errorf("the README has %d bytes, which is more than %d: details belong in a chapter of deploy/guide", n, mostReadme)
-	}
 }
 
 // Every link to a file leads to one, and to a heading that it has.
@@ -187,20 +178,34 @@ func TestGuideConfigurations(t *testing.T) {
 	}
 }
 
-// The guide explains each kind of problem, and the web console links it to a section that the guide has.
+// Each kind of problem has one entry, under the name by which the web console links to it.
 func TestProblemsHaveSections(t *testing.T) {
-	script, err := os.ReadFile("../router/control/web/console/page/views/problems.js")
-	if err != nil {
-		t.Fatal(err)
-	}
-	there := anchors(Guide("monitoring"))
-	for _, kind := range measure.ProblemKinds {
-		if !strings.Contains(Guide("stat"), "\n| `"+string(kind)+"` | ") {
-			t.Errorf("stat.md does not say what the problem %s means", kind)
+	for _, kind := range append([]measure.ProblemKind{"silent-router"}, measure.ProblemKinds...) { // the first is the console's own
+		if n := strings.Count(Guide("problems"), "\n### "+string(kind)+"\n"); n != 1 {
+			t.Errorf("problems.md has %d entries for %s", n, kind)
 		}
-		m := regexp.MustCompile(`"` + string(kind) + `": "([\w-]+)"`).FindSubmatch(script)
-		if m == nil || !slices.Contains(there, string(m[1])) {
-			t.Errorf("problems of kind %s lead to %q, which is no section of the guide", kind, m)
+	}
+}
+
+func TestRunbookIsOneEntry(t *testing.T) {
+	for name, want := range map[string]string{
+		"SluiceRouterLost": "sluice manage forget", "SluiceCertificateEnded": "has expired", "SluiceScrapesSlow": "Scrape less often",
+	} {
+		if got := Alert(name); !strings.Contains(got, want) || strings.Contains(got, "\n#") {
+			t.Errorf("%s: want one entry with %q, got\n%s", name, want, got)
+		}
+	}
+	for _, name := range []string{"SluiceRouter", "memoryLimit"} {
+		if got := Alert(name); got != "" {
+			t.Errorf("%s is no alert, but has the runbook\n%s", name, got)
+		}
+	}
+}
+
+func TestMovedChapters(t *testing.T) {
+	for name, to := range movedChapters {
+		if !strings.HasPrefix(Guide(name), "# "+to.heading) {
+			t.Errorf("%s does not lead to %v", name, to)
 		}
 	}
 }

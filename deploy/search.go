@@ -23,7 +23,7 @@ var synonyms = map[string]string{
 	"ack": "outcome", "nack": "outcome", "nak": "outcome", "confirm": "outcome", "qos": "credit", "prefetch": "credit",
 	"acl": "permission", "rbac": "permission", "account": "tenant", "ssl": "tls", "mtl": "mutual tls", "jwt": "oauth", "oidc": "oauth",
 	"dlq": "dead letter", "dlx": "dead letter", "deadletter": "dead letter", "requeue": "retries", "retry": "retries",
-	"fifo": "order", "fanout": "multicast", "broadcast": "multicast", "pubsub": "topic", "rpc": "request and reply",
+	"fifo": "order", "fanout": "broadcast", "pubsub": "topic", "rpc": "request and reply",
 	"cluster": "mesh", "leaf": "edge router", "leafnode": "edge router", "shovel": "waypoint", "ha": "failover",
 	"standby": "single active", "consumer": "subscriber", "persistence": "durable", "durability": "durable",
 	"expiration": "ttl", "dedup": "duplicate", "deduplication": "duplicate", "keepalive": "heartbeat",

@@ -8,14 +8,19 @@ import (
 
 func TestSearchPutsTheBestFirst(t *testing.T) {
 	for target, queries := range map[string][]string{
-		"access.md#address-permissions":           {"permissions", "ACLs"},
-		"delivery.md#order":                       {"order", "ordering", "FIFO"},
-		"delivery.md#retries-and-poison-messages": {"poison", "What is a poison message?", "retry", "requeue"},
-		"delivery.md#dead-letters":                {"DLQ", "dead-letter"},
-		"delivery.md#single-active-receiver":      {"standby", "hot standby", "single active consumer"},
-		"flow-control.md#backpressure":            {"backpressure"},
-		"subscriptions.md#wildcards":              {"wildcard"},
-		"subscriptions.md#shared-subscriptions":   {"queue groups"},
+		"access.md#address-permissions":                 {"permissions", "ACLs"},
+		"delivery.md#order":                             {"order", "ordering", "FIFO"},
+		"delivery.md#retries-and-poison-messages":       {"poison", "What is a poison message?", "retry", "requeue"},
+		"delivery.md#dead-letters":                      {"DLQ", "dead-letter"},
+		"delivery.md#single-active-receiver":            {"standby", "hot standby", "single active consumer"},
+		"flow-control.md#backpressure":                  {"backpressure"},
+		"subscriptions.md#wildcards":                    {"wildcard"},
+		"subscriptions.md#shared-subscriptions":         {"queue groups"},
+		"subscriptions.md#broadcast-to-all-subscribers": {"broadcast", "fanout"},
+		"sites.md#sites-behind-nat-or-a-firewall":       {"NAT", "behind NAT"},
+		"sites.md#when-a-site-is-offline":               {"a site is offline", "offline site"},
+		"clients.md#client-failover":                    {"client failover"},
+		"troubleshooting.md#missing-or-lost-messages":   {"lost messages", "missing messages"},
 	} {
 		for _, query := range queries {
 			if first, _, _ := strings.Cut(Guide("?"+query), "\n"); !strings.Contains(first, "("+target+")") {

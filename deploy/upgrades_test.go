@@ -29,7 +29,7 @@ func TestUpgradeRemediesLoad(t *testing.T) {
 		{"enableVhostPolicy", "vhost: {hostname: v}\npolicy: {%s}"},
 		{"timestampFormat managementFileAccess shutdownTimeoutSeconds", "router: {mode: interior, id: A, %s}"},
 		{"helloMaxAgeSeconds", "router: {mode: edge, id: E, %s}"},
-		{"initialCredit localTransactions", "listener: {%s}"},
+		{"initialCredit localTransactions idleTimeoutSeconds", "listener: {%s}"},
 		{"role", "router: {mode: interior, id: A}\nlistener: {%s}"},
 		{"protocols ciphers", "sslProfile: {name: tls, %s}"},
 	} {

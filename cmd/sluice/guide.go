@@ -44,7 +44,7 @@ func guideCommand() *cli.Command {
 			case len(found) > 1:
 				return command.Usagef("several chapters match %q; choose one of %s, or add --search", query, strings.Join(chapterNames(found), ", "))
 			}
-			return show(c.App.Writer, found[0].Text)
+			return show(c.App.Writer, deploy.Guide(found[0].Name))
 		},
 	}
 }
@@ -81,6 +81,19 @@ var releasedChapters = strings.Fields(`access amqp architecture brokers certific
 	management management-reference mesh-ca mesh-clients mesh-configuration meshes metrics monitoring operating proxies
 	qpid-dispatch security sites speed stat subscriptions troubleshooting upgrades walkthrough`)
 
+// formerChapters have been merged into others. They are not listed, but their names and titles still open their text.
+var formerChapters = []deploy.Chapter{
+	{Name: "choosing", Title: "Choosing sluice"},
+	{Name: "day-two", Title: "Day two"},
+	{Name: "logs"},
+	{Name: "management"},
+	{Name: "mesh-clients", Title: "Clients of a mesh"},
+	{Name: "mesh-configuration", Title: "One configuration for the mesh"},
+	{Name: "proxies", Title: "Proxies and WebSocket"},
+	{Name: "recipe-two-sites", Title: "Two sites"},
+	{Name: "walkthrough", Title: "A walk-through"},
+}
+
 // chapterMatchers are the ways in which a query can match a chapter, best first. The last one includes all others.
 var chapterMatchers = []func(c deploy.Chapter, query string) bool{
 	func(c deploy.Chapter, query string) bool { return c.Name == query },
@@ -100,7 +113,7 @@ func searchText(c deploy.Chapter) string {
 func chaptersNamed(query string) []deploy.Chapter {
 	query = strings.ToLower(strings.ReplaceAll(strings.TrimSuffix(query, ".md"), ",", ""))
 	query = cmp.Or(releasedAbbreviations[query], query)
-	all := deploy.Chapters()
+	all := append(deploy.Chapters(), formerChapters...)
 	var found []deploy.Chapter
 	for _, matches := range chapterMatchers {
 		found = slices.DeleteFunc(slices.Clone(all), func(c deploy.Chapter) bool { return !matches(c, query) })

@@ -13,18 +13,22 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"sluice/cmd/internal/command"
+	"sluice/deploy"
 )
 
 func TestGuideFindsChapters(t *testing.T) {
 	wants := map[string]string{
 		"topics": "subscriptions", "topic": "subscriptions", "Authorization": "access", "users": "access",
 		"performance": "speed", "operations": "operating", "migrating": "qpid-dispatch", "ca": "mesh-ca",
-		"flow control": "flow-control", "logs.md": "logs",
+		"flow control": "flow-control", "logs.md": "logs", "two sites": "recipe-two-sites", "alerts": "problems",
 		// These prefixes were unique in a release.
 		"d": "delivery", "de": "delivery", "f": "flow-control", "l": "logs", "mesh": "meshes", "p": "proxies",
 		"sp": "speed", "t": "troubleshooting", "w": "walkthrough",
 	}
-	for _, name := range releasedChapters {
+	for _, name := range append(chapterNames(formerChapters), releasedChapters...) {
+		if deploy.Guide(name) == "" {
+			t.Errorf("%s has no text", name)
+		}
 		wants[name] = name
 	}
 	for query, want := range wants {
@@ -37,12 +41,7 @@ func TestGuideFindsChapters(t *testing.T) {
 // The README and the guide name only commands, options, views and make targets that
 // there are. Whole examples are complete, too; what stands in a sentence need not be.
 func TestGuideCommands(t *testing.T) {
-	t.Setenv("XDG_CONFIG_HOME", t.TempDir()) // some change contexts
 	t.Setenv("SLUICE_MESH_DIR", t.TempDir())
-	// A recipe removes the context that its "mesh join", which does not run here, has saved.
-	if err := parsed(strings.Fields("sluice context add pump-1 --url amqp://127.0.0.1"), true); err != nil {
-		t.Fatal(err)
-	}
 	pages, err := filepath.Glob("../../deploy/guide/*.md")
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("%d chapters, %v", len(pages), err)
@@ -56,6 +55,11 @@ func TestGuideCommands(t *testing.T) {
 	inline := regexp.MustCompile("`([^`\n]+)`")
 	found := 0
 	for _, page := range append(pages, "../../README.md") {
+		t.Setenv("XDG_CONFIG_HOME", t.TempDir()) // some pages change contexts
+		// A recipe removes the context that its "mesh join", which does not run here, has saved.
+		if err := parsed(strings.Fields("sluice context add pump-1 --url amqp://127.0.0.1"), true); err != nil {
+			t.Fatal(err)
+		}
 		data, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

@@ -1469,7 +1469,7 @@ spec:
   # Critical: messages do not get through, or soon will not. Warning: something is wrong and the router copes.
   #
   # The name of the scrape job must contain "sluice": SluiceRouterDown finds the routers by it. The link of each alert (runbook_url)
-  # leads to a page that says what to do. Any router that runs serves it; deploy/guide/monitoring.md has all of them.
+  # leads to a page that says what to do. Any router that runs serves it; deploy/guide/problems.md has all of them.
   
   groups:
     - name: sluice routers

@@ -116,8 +116,8 @@ func (m *accessMesh) edgeGroup() string {
 	must(m.t, err)
 	group := regexp.MustCompile(`(?m)^\$edges:\n(  .*\n)+`).Find(page)
 	indented := string(regexp.MustCompile(`(?m)^.`).ReplaceAll(group, []byte("      $0")))
-	if indented == "" || !strings.Contains(m.example("mesh-configuration.md"), indented) {
-		m.t.Fatalf("mesh-configuration.md does not have the group for edge routers of access.md:\n%s", group)
+	if indented == "" || !strings.Contains(m.example("mesh-configuration"), indented) {
+		m.t.Fatalf("sites.md does not have the group for edge routers of access.md:\n%s", group)
 	}
 	return indented
 }

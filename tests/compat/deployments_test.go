@@ -16,6 +16,7 @@ import (
 
 	"github.com/Azure/go-amqp"
 
+	"sluice/deploy"
 	"sluice/tests/harness"
 	"sluice/tests/raw"
 )
@@ -90,7 +91,7 @@ func routerPolicy(d deployment) {
 	for _, user := range []string{"alice", "bob", "ops"} {
 		d.sluice("users add users.txt %s --password secret", user)
 	}
-	r := d.startYAML(d.example("access.md", "port: 5672", "port: 0"))
+	r := d.startYAML(d.example("access", "port: 5672", "port: 0"))
 	bob := d.receiver(d.connect(r.URL(), login("bob")), "orders")
 	d.deliver(d.sender(d.connect(r.URL(), login("alice")), "orders"), bob, messageOf("alice"))
 	d.sluice("stat general --timeout 1m --user ops --password secret --url %s", r.URL())
@@ -228,9 +229,7 @@ func (d deployment) freeAddress() string { return fmt.Sprint("127.0.0.1:", harne
 
 // example returns the first listing of a page of the guide, with pairs of texts replaced.
 func (d deployment) example(page string, oldNew ...string) string {
-	text, err := os.ReadFile(filepath.Join("../../deploy/guide", page))
-	must(d.t, err)
-	_, listing, _ := strings.Cut(strings.Split(string(text), "```")[1], "\n")
+	_, listing, _ := strings.Cut(strings.Split(deploy.Guide(page), "```")[1], "\n")
 	return strings.NewReplacer(oldNew...).Replace(listing)
 }
 
@@ -254,13 +253,13 @@ type sites struct {
 	orders consumer      // at a broker behind paris
 }
 
-// startSites starts the mesh of mesh-configuration.md, in which alice may also send to a broker.
+// startSites starts the mesh of sites.md, in which alice may also send to a broker.
 func (d deployment) startSites() sites {
 	paris, shop, shopLocal, broker := d.freeAddress(), d.freeAddress(), d.freeAddress(), d.freeAddress()
 	_, orders := d.startBroker(broker)
 	d.sluice("mesh init paris --dir paris --http none --listen %s --address %s", paris, d.freeAddress())
 	d.v.startSite(d.t, d.home, "paris", brokerConnector(d.t, broker))
-	document := d.example("mesh-configuration.md", "env:ALICE_PASSWORD", "secret", "users: alice,", "users: alice, targets: orders,",
+	document := d.example("mesh-configuration", "env:ALICE_PASSWORD", "secret", "users: alice,", "users: alice, targets: orders,",
 		"allowUserIdProxy: true", "") // as the guide of 0.3 had it
 	writeFile(d.t, d.home, "mesh.yaml", document+"linkRoute: [{prefix: orders, direction: in, connection: broker}]\n")
 	writeFile(d.t, d.home, "token", d.sluice("mesh invite shop --dir paris --edge --users --client-hosts %s", shop))

@@ -65,7 +65,7 @@ func TestStuckReceiver(t *testing.T) {
 	b.WaitFor("Container ID\nbilling-worker-3")
 	b.Click("What to do") // the section of the guide about such problems
 	b.WaitFor("SluiceReceiverStuck", "A client has not settled or read its messages")
-	if at := browser.Evaluate[float64](b, "document.getElementById('sluicereceiverstuck').getBoundingClientRect().top"); at < -10 || at > 600 {
+	if at := browser.Evaluate[float64](b, "document.getElementById('stuck-receiver').getBoundingClientRect().top"); at < -10 || at > 600 {
 		t.Errorf("the section is %v pixels below the top of the window", at)
 	}
 	b.Click("Overview")

@@ -141,7 +141,7 @@ func waitingCharged(f *fixture) {
 }
 
 // wantDropped checks the routers' drop counters after n messages have not arrived. They count only those whose sender
-// takes no notice (monitoring.md#sluicemessageslost).
+// takes no notice (problems.md#dropped-messages).
 func (f *fixture) wantDropped(n int) {
 	f.Helper()
 	if f.reader != nil && len(f.reader.received) != n {

@@ -59,14 +59,15 @@ func StartClientSite(t testing.TB) *ClientSite {
 	return s
 }
 
-// Example returns the code in a language from the guide's page on the clients of a mesh, directed at a host of the site.
+// Example returns the code in a language from the guide's section on client certificates, directed at a host of the site.
 func (s *ClientSite) Example(language, host string) string {
 	s.t.Helper()
-	page, err := os.ReadFile(filepath.Join(Root(), "deploy/guide/mesh-clients.md"))
-	_, text, _ := strings.Cut(string(page), "```"+language+"\n")
+	page, err := os.ReadFile(filepath.Join(Root(), "deploy/guide/clients.md"))
+	_, text, _ := strings.Cut(string(page), "## Logging in with a certificate\n")
+	_, text, _ = strings.Cut(text, "```"+language+"\n")
 	text, _, found := strings.Cut(text, "```")
 	if !found {
-		s.t.Fatalf("mesh-clients.md has no %s block (%v)", language, err)
+		s.t.Fatalf("clients.md has no %s block (%v)", language, err)
 	}
 	return strings.ReplaceAll(text, "paris.example.com:5671", fmt.Sprintf("%s:%d", host, s.Port))
 }

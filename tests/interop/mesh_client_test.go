@@ -8,7 +8,7 @@ import (
 	"sluice/tests/harness"
 )
 
-// meshClients are the programs around the examples of mesh-clients.md.
+// meshClients are the programs around the examples of clients.md#logging-in-with-a-certificate.
 var meshClients = map[string]string{
 	"python": `from proton import SSLDomain
 from proton.utils import BlockingConnection

@@ -11,7 +11,7 @@ import (
 
 // TestRecipes runs the guide's recipes that need no broker. The others are in tests/brokers and tests/java.
 func TestRecipes(t *testing.T) {
-	for _, name := range []string{"request-reply", "work-queue", "devices", "two-sites"} {
+	for _, name := range []string{"request-reply", "work-queue", "devices"} {
 		t.Run(name, func(t *testing.T) {
 			s := terminal.New(t)
 			s.InstallProton()

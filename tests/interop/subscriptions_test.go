@@ -14,7 +14,7 @@ import (
 
 // topicRouter has the configuration of the guide, in which sensors is a topic.
 func topicRouter(t *testing.T) (*harness.Binary, part) {
-	intro := parts(t, "deploy/guide/subscriptions.md")[0]
+	intro := parts(t, "deploy/guide/subscriptions.md")[1]
 	return harness.Start(t, strings.Replace(terminal.Conf(t, intro.find("yaml")[0]), "port: 5672", "port: 0", 1)), intro
 }
 

@@ -18,7 +18,7 @@ func TestReference(t *testing.T) {
 func reference(d *Desk) string {
 	var b strings.Builder
 	b.WriteString("# Management reference\n\n" +
-		"Every [management](management.md) entity has a `type` and an `identity`. This page lists the attributes that describe\n" +
+		"Every [management](stat.md#management) entity has a `type` and an `identity`. This page lists the attributes that describe\n" +
 		"a running router; the [configuration reference](configuration-reference.md) has the settings. To look one up in a terminal,\n" +
 		"run `sluice explain router.link.capacity`. Attributes that sluice does not measure are null or absent.\n")
 	for _, k := range d.kinds {

@@ -14,7 +14,7 @@ vhost:
         users: north, south
         remoteHosts: "*"
         sources: prices
-        targets: receipts/${user}, failed/${user}
+        targets: receipts/${user}, failed/${user}, _topo/*  # _topo/* is for replies, as to "sluice stat"
         allowDynamicSource: true    # every edge router needs these two
         allowAnonymousSender: true
       services: {users: books, remoteHosts: "*", sources: "receipts/*, failed/*"}

@@ -2,8 +2,10 @@ package messagecmd
 
 import (
 	"context"
+	"errors"
 	"strings"
 
+	goamqp "github.com/Azure/go-amqp"
 	"github.com/urfave/cli/v2"
 
 	"sluice/cmd/internal/client"
@@ -34,5 +36,9 @@ func notAttached(ctx context.Context, err error, address string) error {
 	if ctx.Err() != nil {
 		return command.Messagesf("interrupted while waiting for the router to accept the link")
 	}
-	return command.Failed(client.ExplainAttach(err, address))
+	failure := command.Failed(client.ExplainAttach(err, address))
+	if refusal, ok := errors.AsType[*goamqp.Error](err); ok && temporaryConditions[refusal.Condition] {
+		return temporaryError{failure}
+	}
+	return failure
 }

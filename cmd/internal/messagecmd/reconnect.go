@@ -27,6 +27,16 @@ const (
 	maxBackoff = 5 * time.Second
 )
 
+// temporaryConditions refuse a link while its broker is stopping or away, or its address is being changed.
+var temporaryConditions = map[goamqp.ErrCond]bool{
+	"qd:no-route-to-dest": true, "qd:routed-link-lost": true, goamqp.ErrCondConnectionForced: true, goamqp.ErrCondDetachForced: true,
+}
+
+// A temporaryError is a refusal with one of those.
+type temporaryError struct{ error }
+
+func (e temporaryError) Unwrap() error { return e.error }
+
 // A connector has the connection of a command that can run as a service, and with --reconnect replaces it.
 type connector struct {
 	conn *goamqp.Conn
@@ -39,6 +49,7 @@ type connector struct {
 	attach  func(context.Context, *goamqp.Conn) error // makes the links
 	note    func(text string)
 
+	served  bool // the links have been attached before
 	backoff time.Duration
 	noted   map[string]bool // the errors of the present outage
 }
@@ -78,13 +89,18 @@ func (k *connector) connect(ctx context.Context) error {
 			clear(k.noted)
 			k.note("connected to " + command.Concealed("url", k.options.URL))
 			return nil
-		case err == nil, ctx.Err() != nil, command.StatusOf(err) != command.ExitConnection:
+		case err == nil, ctx.Err() != nil, !k.retries(err):
 			return err
 		case k.timeout > 0 && time.Since(began) >= k.timeout:
 			return err
 		}
 		k.pause(ctx, err)
 	}
+}
+
+// retries reports whether a failed attempt is repeated. A refusal of the first attach is more likely a mistake than an outage.
+func (k *connector) retries(err error) bool {
+	return command.StatusOf(err) == command.ExitConnection || k.served && errors.As(err, new(temporaryError))
 }
 
 func (k *connector) attempt(ctx context.Context) error {
@@ -116,6 +132,7 @@ func (k *connector) pause(ctx context.Context, err error) {
 // serve returns the error of work. With --reconnect it calls work again after the router has ended the connection or
 // the link to the address.
 func (k *connector) serve(ctx context.Context, address string, work func() error) error {
+	k.served = true
 	for {
 		began := time.Now()
 		err := work()

@@ -78,6 +78,10 @@ func (r *reattachment) findRouters(ctx context.Context) error {
 	}
 	interior, edges, err := r.Directory.All(ctx)
 	r.nodes = []*management.Node{r.Here(c)}
+	if errors.Is(err, management.ErrUnlisted) {
+		r.note("only the links at %s are reattached: %v", here, err)
+		return nil
+	}
 	for _, id := range interior {
 		if id != here {
 			r.nodes = append(r.nodes, c.Router(id))

@@ -58,6 +58,7 @@ type Directory struct {
 
 	looked   bool
 	err      error // no answer
+	unlisted error // why the other routers are unknown
 	id, mode string
 	knows    Caller   // who knows the network
 	routers  []string // interior routers, or the one that is alone
@@ -71,7 +72,7 @@ func (d *Directory) look(ctx context.Context) error {
 	if d.looked {
 		return d.err
 	}
-	d.looked, d.knows = true, d.here
+	d.looked, d.knows, d.unlisted = true, d.here, nil
 	row, err := first(ctx, d.here, "router", func(map[string]any) bool { return true }, "id", "mode")
 	if err != nil || row == nil {
 		var none *NoAnswer
@@ -96,7 +97,7 @@ func (d *Directory) look(ctx context.Context) error {
 		return nil
 	}
 	if d.routers, err = Routers(ctx, d.knows); err != nil {
-		d.knows = nil // it does not say
+		d.knows, d.unlisted = nil, err
 		return nil
 	}
 	if len(d.routers) == 0 {
@@ -140,17 +141,36 @@ func (d *Directory) All(ctx context.Context) (interior, edges []string, err erro
 	if err := d.look(ctx); err != nil {
 		return nil, nil, err
 	}
-	if d.knows == nil { // an edge router without a connection to others, or one that does not say
+	if d.knows == nil {
 		if d.mode == "edge" {
-			return nil, []string{d.id}, nil
+			return nil, []string{d.id}, d.whyAlone(ctx)
 		}
-		return []string{d.id}, nil, nil
+		return []string{d.id}, nil, d.whyAlone(ctx)
 	}
 	if now, err := Routers(ctx, d.knows); err == nil && len(now) > 0 { // a watch asks again and again
 		d.routers = now
 	}
 	edges, err = edgesOf(ctx, d.knows)
 	return d.routers, edges, err
+}
+
+// ErrUnlisted says that All has returned only the router at the other end, although that is part of a mesh.
+var ErrUnlisted = errors.New("the other routers cannot be listed from here")
+
+// whyAlone says why no other router is known. It returns nil if there are none.
+func (d *Directory) whyAlone(ctx context.Context) error {
+	if d.unlisted != nil && d.mode != "standalone" {
+		return fmt.Errorf("%w: %w", ErrUnlisted, d.unlisted)
+	}
+	if d.mode != "edge" {
+		return nil
+	}
+	d.looked = false // a watch asks again, and the uplink may be back then
+	connector, err := first(ctx, d.here, "connector", func(c map[string]any) bool { return c["role"] == "edge" }, "role")
+	if connector == nil && err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: edge router %s has no uplink", ErrUnlisted, d.id)
 }
 
 // edgesOf returns the ids of the edge routers that an interior router knows. Each has an address.

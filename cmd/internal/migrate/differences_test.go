@@ -69,6 +69,7 @@ func TestDifferences(t *testing.T) {
 		{"no-local", "%", out, route},
 		{"failover: URL", "%", route, "router: {}"},
 		{"maxSessions: 32768", "listener: {%}", "", "maxSessions: 32768"},
+		{"raise sessionBytes", "listener: {%}", "", "sessionBytes: 32Mi"},
 		{"maxLinks", "listener: {%}", "", "maxLinks: 100000"},
 		{"initialHandshakeTimeoutSeconds", "listener: {%}", "", "initialHandshakeTimeoutSeconds: 60"},
 		{"x-opt-qd.trace", "listener: {%}", "stripAnnotations: no", ""},

@@ -29,7 +29,7 @@ var (
 	descDropped     = gauge("deliveries_dropped_total", "Messages dropped, by cause.", "cause")
 	descSentBack    = gauge("deliveries_sent_back_total", "Undelivered messages returned to their senders.")
 	descReturned    = gauge("deliveries_returned_total", "Undelivered messages returned to (given) or by (taken) other routers.", "direction")
-	descRetried     = gauge("deliveries_redelivered_total", "Messages offered again after a receiver disconnected, or a worker of a shared subscription refused them.")
+	descRetried     = gauge("deliveries_redelivered_total", "Messages offered again after a receiver disconnected, or a worker of a work queue or shared subscription refused them.")
 	descTimedOut    = gauge("deliveries_unsettled_timeout_total", "Messages reclaimed after unsettledTimeoutSeconds.")
 	descSpans       = gauge("trace_spans_total", "Trace spans exported or lost.", "result")
 	descLogLines    = gauge("log_lines_dropped_total", "Log lines dropped because the output was blocked or failed.")

@@ -15,7 +15,7 @@ export const refusalColumns = [
   { title: "Host", value: (r) => r.host },
   { title: "Address", value: (r) => r.address },
   { title: "Rule", value: (r) => r.rule },
-  { title: "Reason", value: (r) => r.reason },
+  { title: "Reason", value: (r) => r.reason, show: (r) => h("span", { class: "sentence" }, r.reason) },
   { title: "Count", value: (r) => r.count, numeric: true },
   { title: "Last", value: (r) => r.last, show: (r) => h("span", { title: `First: ${date(r.since)}` }, `${duration(Date.now() / 1000 - r.last)} ago`), numeric: true },
   routerColumn,

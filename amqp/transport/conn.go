@@ -45,6 +45,9 @@ type Config struct {
 	// OnRefusal, if not nil, is called under the lock of the connection.
 	OnRefusal func(Refusal)
 
+	// NeedsReconnect gives that quirk to any peer but the sluice commands.
+	NeedsReconnect bool
+
 	// Client makes this end speak first.
 	Client bool
 	// SASLServer starts the server side of an exchange; nil offers no SASL.

@@ -44,6 +44,9 @@ func (c *Conn) decodeOpen(b []byte) error {
 		return invalidFrame(err)
 	}
 	c.quirks = QuirksOf(&c.remote)
+	if c.cfg.NeedsReconnect && !c.quirks.Command {
+		c.quirks.NeedsReconnect = true
+	}
 	return nil
 }
 

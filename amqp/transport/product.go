@@ -31,10 +31,11 @@ type Quirks struct {
 	Dispatch, Sluice bool
 	// IgnoresAbort and BreaksOnDrain are the values for the fields of a Conn to a route container.
 	IgnoresAbort, BreaksOnDrain bool
-
-	// needsAnswers marks a client that waits forever for a link whose attach was unanswered when its connection ended.
-	needsAnswers bool
 }
+
+// needsAnswers reports whether a client may mishandle an attach that is unanswered when its connection ends. Quarkus
+// waits for that link forever, and NMS opens a surplus connection. Only Qpid JMS is known to cope.
+func (q Quirks) needsAnswers() bool { return q.NeedsReconnect && !q.QpidJMS }
 
 // commandContainer matches the container IDs of the sluice commands, which end with a process ID.
 var commandContainer = regexp.MustCompile(`^sluice-(send|receive|request|reply|bench|stat|manage|trace|tap)-\d+$`)
@@ -48,7 +49,7 @@ func QuirksOf(open *frames.Open) Quirks {
 	case "QpidJMS":
 		q.QpidJMS = true
 	case "vertx-amqp-client": // Quarkus
-		q.NeedsReconnect, q.needsAnswers, q.InsistsOnDelivery = true, true, true
+		q.NeedsReconnect, q.InsistsOnDelivery = true, true
 	case "ActiveMQ":
 		q.ActiveMQ = true
 	case "qpid-dispatch-router":

@@ -18,7 +18,7 @@ func TestQuirksOf(t *testing.T) {
 		{int32(1), "3.10.8", "", Quirks{}},
 		{"QpidJMS", "2.10.0", "sole-connection-for-container", Quirks{JMS: true, NeedsReconnect: true, QpidJMS: true}},
 		{"other", "1", "sole-connection-for-container", Quirks{JMS: true, NeedsReconnect: true}},
-		{"vertx-amqp-client", nil, "", Quirks{NeedsReconnect: true, needsAnswers: true, InsistsOnDelivery: true}},
+		{"vertx-amqp-client", nil, "", Quirks{NeedsReconnect: true, InsistsOnDelivery: true}},
 		{"apache-activemq-artemis", "2", "", Quirks{Artemis: true}},
 		{"Apache Artemis", "2", "", Quirks{Artemis: true}},
 		{"ActiveMQ", "5", "", Quirks{ActiveMQ: true}},

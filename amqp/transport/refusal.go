@@ -13,6 +13,7 @@ type Refusal struct {
 	Link     Link           // nil if there is none
 	Messages int            // how many are rejected
 	To       string         // their address, if the link has none
+	Idle     bool           // the connection is closed as idle while the peer holds messages of Link
 }
 
 // ReportRefusal calls Config.OnRefusal, unless r has no error.

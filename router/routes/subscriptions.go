@@ -93,7 +93,7 @@ func nameSubscription(q *relay.Request, own, alias string) *amqp.Error {
 	}
 	// Such a client got no shared subscription from earlier releases, which lacked this capability.
 	wantsCapability := slices.Contains(a.DesiredCapabilities, capSharedSubs)
-	if wantsCapability && sharesSubscriptions(q.To) {
+	if (wantsCapability || n.kind != nil) && sharesSubscriptions(q.To) { // NMS expects it without asking
 		offerSharedSubs(q)
 	}
 

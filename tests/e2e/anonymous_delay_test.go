@@ -55,7 +55,7 @@ func TestAnonymousDelay_ReachesBroker(t *testing.T) {
 func TestAnonymousDelay_NeverEarly(t *testing.T) {
 	overAnonymousPaths(t, orders, func(t *testing.T, first, last *bubble.Router) {
 		plain, b := last.Receiver("plain", "q", 100), newStoringBroker(last, false)
-		p := &relayClient{Peer: jmsClient(first, "app"), outcomes: map[uint32]string{}}
+		p := &relayClient{Peer: nmsClient(first), outcomes: map[uint32]string{}}
 		p.Attach(delayingLink())
 		now, later := time.Now().UnixMilli(), time.Now().Add(time.Hour).UnixMilli()
 		for i, to := range []string{"q", "orders"} {

@@ -21,6 +21,7 @@ import (
 func jmsClient(r *bubble.Router, id string) *Peer {
 	p, open := r.Dial(), Open(id)
 	open.DesiredCapabilities = []amqp.Symbol{"sole-connection-for-container"}
+	open.Properties = orPanic(encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("product"), Value: "QpidJMS"}}))
 	p.Handshake(open)
 	p.BeginSession(0, Begin())
 	return p

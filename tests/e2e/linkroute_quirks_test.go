@@ -1,13 +1,16 @@
 package e2e
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
 	"sluice/amqp/encoding"
+	"sluice/amqp/frames"
 	"sluice/amqp/transport"
+	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
 
@@ -20,38 +23,108 @@ func quarkusClient(r *bubble.Router) *amqptest.Peer {
 	return p
 }
 
-func TestLinkRoute_QuarkusRecovers(t *testing.T) {
-	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
-		broker, app := jmsBroker(last, "broker"), quarkusClient(first)
-		subscribeAt(app, broker, amqptest.Receiving("in", 0, "orders"))
-		broker.Drop()
-		app.WantEnd("no detach comes first")
+// nmsClient follows the JMS mapping, and names no product.
+func nmsClient(r *bubble.Router) *amqptest.Peer {
+	p, open := r.Dial(), amqptest.Open("nms")
+	open.DesiredCapabilities = []amqp.Symbol{"sole-connection-for-container", "SHARED-SUBS"}
+	p.Handshake(open)
+	p.BeginSession(0, amqptest.Begin())
+	return p
+}
 
-		app = quarkusClient(first)
-		app.Write(amqptest.Receiving("in", 0, "orders"))
-		time.Sleep(time.Second)
-		app.Want("it would never retry an attach that a crash left unanswered", "attach ~orders")
+func TestLinkRoute_QuarkusRecovers(t *testing.T) {
+	overRoutedPaths(t, func(_ *testing.T, first, last *bubble.Router) {
+		recoverByReconnecting(last, func() *amqptest.Peer { return quarkusClient(first) })
+	})
+}
+
+func TestLinkRoute_NMSRecovers(t *testing.T) {
+	overRoutedPaths(t, func(_ *testing.T, first, last *bubble.Router) {
+		recoverByReconnecting(last, func() *amqptest.Peer { return nmsClient(first) })
+	})
+}
+
+func TestLinkRoute_ClientRecovery(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{LinkRoutes: orders, Listener: config.Listener{ClientRecovery: "reconnect"}})
+		recoverByReconnecting(r, func() *amqptest.Peer { return r.Connect("unknown") })
+
+		command := r.Connect("sluice-receive-1")
+		command.Write(amqptest.Receiving("in", 0, "orders"))
+		command.Until("a command shows the refusal", "detach ~qd:no-route-to-dest")
+	})(t)
+}
+
+func TestLinkRoute_NMSSharesASubscription(t *testing.T) {
+	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
+		attach := func() *amqptest.Peer {
+			app, a := nmsClient(first), amqptest.Receiving("sub|volatile1", 0, "orders")
+			a.Source.Capabilities = []amqp.Symbol{"topic", "shared"}
+			app.Write(a)
+			time.Sleep(time.Second)
+			app.WantIdle("only the broker knows whether it shares subscriptions")
+			return app
+		}
+		wantOffer := func(app *amqptest.Peer) {
+			t.Helper()
+			var answer frames.Attach
+			app.Want("", "attach").Decode(&answer)
+			if !slices.Contains(answer.OfferedCapabilities, "SHARED-SUBS") {
+				t.Errorf("the client is offered %v", answer.OfferedCapabilities)
+			}
+		}
+		app := attach()
 		time.Sleep(10 * time.Second)
+		wantOffer(app)
 		app.Want("no detach follows", "close")
 
-		app = quarkusClient(first)
-		app.Write(amqptest.Receiving("in", 0, "orders"), amqptest.Flow(0, 0, 7))
-		time.Sleep(4 * time.Second)
-		app.Want("", "attach ~orders")
-		broker = jmsBroker(last, "broker")
-		l := nextLink(broker)
-		reply := answerTo(&l.asked)
-		reply.InitialDeliveryCount = 1000
-		l.says(reply)
-		broker.Until("the credit has waited", "flow link-credit=7")
-		app.WantIdle("the link has had its answer")
-
-		app.Write(amqptest.Receiving("second", 1, "orders"))
-		nextLink(broker)
-		broker.Drop()
-		app.Want("a hang-up answers it too", "attach ~second")
-		app.WantEnd("no detach follows")
+		app = attach()
+		nextLink(jmsBroker(last, "broker")).accept()
+		wantOffer(app)
 	})
+}
+
+func TestLinkRoute_NMSUnsubscribesDuringAnOutage(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{LinkRoutes: orders})
+		app := nmsClient(r)
+		app.Write(unsubscribeLink("sub"))
+		time.Sleep(time.Second)
+		app.WantIdle("an answer without a source would be a refusal")
+	})(t)
+}
+
+// recoverByReconnecting takes a client that never restores a detached link through the outages of a broker at last.
+func recoverByReconnecting(last *bubble.Router, connect func() *amqptest.Peer) {
+	broker, app := jmsBroker(last, "broker"), connect()
+	subscribeAt(app, broker, amqptest.Receiving("in", 0, "orders"))
+	broker.Drop()
+	app.WantEnd("no detach comes first")
+
+	app = connect()
+	app.Write(amqptest.Receiving("in", 0, "orders"))
+	time.Sleep(time.Second)
+	app.Want("it would never retry an attach that a crash left unanswered", "attach ~orders")
+	time.Sleep(10 * time.Second)
+	app.Want("no detach follows", "close")
+
+	app = connect()
+	app.Write(amqptest.Receiving("in", 0, "orders"), amqptest.Flow(0, 0, 7))
+	time.Sleep(4 * time.Second)
+	app.Want("", "attach ~orders")
+	broker = jmsBroker(last, "broker")
+	l := nextLink(broker)
+	reply := answerTo(&l.asked)
+	reply.InitialDeliveryCount = 1000
+	l.says(reply)
+	broker.Until("the credit has waited", "flow link-credit=7")
+	app.WantIdle("the link has had its answer")
+
+	app.Write(amqptest.Receiving("second", 1, "orders"))
+	nextLink(broker)
+	broker.Drop()
+	app.Want("a hang-up answers it too", "attach ~second")
+	app.WantEnd("no detach follows")
 }
 
 func TestLinkRoute_QuarkusHearsALateRefusal(t *testing.T) {

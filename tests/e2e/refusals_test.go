@@ -184,3 +184,25 @@ func TestRefusals_EdgeRouter(t *testing.T) {
 		wantProblem(t, m.Router("A"), measure.PersistentRefusal, "router E", groupAll)
 	})(t)
 }
+
+// An edge router that may not use management works, unless there are link routes.
+func TestRefusals_ConfinedEdgeRouter(t *testing.T) {
+	confined := everybody(func(g *config.Group) {
+		onlyQ(g)
+		g.AllowDynamicSource, g.Sources = true, []string{"q", "E"}
+	})
+	connectThrice := func(t *testing.T, routes []config.LinkRoute) *bubble.Router {
+		m := bubble.NewMesh(t, bubble.Options{Vhosts: confined, LinkRoutes: routes}, "A")
+		cable := m.AddEdge(bubble.Options{}, "E").Join(m.Router("A"))
+		for range 2 {
+			wait(10)
+			cable.Reset()
+		}
+		wait(10)
+		return m.Router("A")
+	}
+	t.Run("no link routes", bubbles(func(t *testing.T) { wantRefusals(t, connectThrice(t, nil)) }))
+	t.Run("link routes", bubbles(func(t *testing.T) {
+		wantProblem(t, connectThrice(t, orders), measure.PersistentRefusal, "router E", groupAll)
+	}))
+}

@@ -21,6 +21,9 @@ import (
 // ledger is the prefix of their route, which every router has, as the manual asks.
 const ledger = "ledger"
 
+// recoveryPort is that of the listener with clientRecovery: reconnect.
+const recoveryPort = "recovery"
+
 func ledgerRoute(routerID string) config.LinkRoute {
 	route := config.LinkRoute{Prefix: ledger, Direction: "in"}
 	if routerID == "A" {
@@ -52,8 +55,16 @@ type jmsSender struct {
 
 // connectJMS connects a JMS client with one sending link.
 func (m *mixed) connectJMS(name string, at *bubble.Router, target string) *link {
-	quarkus := m.frameworks && target == ledger // whose attach is answered before the broker is back
-	c := m.dial(name, site{router: at, quarkus: quarkus}, config.RoleNormal, "sole-connection-for-container")
+	from, port := site{router: at, jms: true}, config.RoleNormal // NMS, unless it names a product
+	switch framework, either := m.frameworks && target == ledger, m.random("library of "+name).IntN(2) == 0; {
+	case framework && either:
+		from.quarkus = true
+	case framework: // one that the router does not recognize
+		from.jms, port = false, recoveryPort
+	case either:
+		from.qpidJMS = true
+	}
+	c := m.dial(name, from, port)
 	l := c.begin(0, false, sessionWindow).attach(amqptest.Sending(name, 0, target))
 	l.presettled, l.next = false, func() *message { return nil }
 	return l

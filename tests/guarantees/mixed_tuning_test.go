@@ -58,7 +58,9 @@ func (m *mixed) tunedOptions(id string) bubble.Options {
 		m.settings.apply(c.Addresses)
 		tenants := c.Listeners[0]
 		tenants.Port, tenants.MultiTenant = tenantPort, !m.policy
-		c.Listeners = append(c.Listeners, tenants)
+		recovery := c.Listeners[0]
+		recovery.Port, recovery.ClientRecovery = recoveryPort, "reconnect"
+		c.Listeners = append(c.Listeners, tenants, recovery)
 		m.configs[c.Router.ID] = c
 	}
 	return o

@@ -104,6 +104,9 @@ func (b *builder) addListener(e *entity) {
 	b.checkTunnel(e, &l)
 	b.checkHosts(e, "proxyProtocolFrom")
 	b.checkPeerIDs(e, l.PeerIDs, true)
+	if l.ClientRecovery == "reconnect" && l.Role != RoleNormal {
+		b.mistake(e.posOf("clientRecovery"), "clientRecovery needs role: normal, but the listener has role: %s", l.Role)
+	}
 	if isHost {
 		b.probeListener(e, &l)
 	}

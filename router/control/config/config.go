@@ -162,6 +162,7 @@ type Listener struct {
 	PolicyVhost       string   // decides in place of the host that peers name in open; empty: that one does
 	ProxyProtocolFrom []string // load balancers, which say who has connected to them
 	BehindProxy       bool     // no client is local
+	ClientRecovery    string   // "reconnect", or else each client's open decides
 	PeerIDs           []string // see access.PeerIDs
 	MultiTenant       bool     // each vhost has addresses of its own
 	AllowInsecure     bool     // no warning for an open door

@@ -79,7 +79,7 @@ func checkGood(t *testing.T, c *Config) {
 		Limits: Limits{MaxFrameSize: 512, MaxSessions: 512, MaxLinks: 10000, LinkCapacity: 50, SessionBytes: 1 << 20, LinkBytes: 1 << 20,
 			OutgoingHigh: 512 << 10, OutgoingLow: 256 << 10, UnboundBytes: 128 << 10, StripAnnotations: StripBoth, Trace: true,
 			LocalTransactions: true, TransactionTimeout: time.Minute, MaxTransactionBytes: 64 << 20},
-		Pos: Position{"testdata/good.conf", 11, 1}, Name: "clients", Host: "::1", Port: "amqp", Role: RoleNormal, Cost: 1,
+		Pos: Position{"testdata/good.conf", 11, 1}, Name: "clients", Host: "::1", Port: "amqp", Role: RoleNormal, Cost: 1, ClientRecovery: "auto",
 		SASLMechanisms: []string{"ANONYMOUS", "PLAIN"}, Healthz: true, Metrics: true, WebSockets: true,
 		OpenProperties: map[string]any{"site": "north", "n": int64(1), "nested": map[string]any{"a": []any{true, nil}}},
 	}

@@ -42,3 +42,10 @@ func TestSharedTokens_Patterns(t *testing.T) {
 		}
 	}
 }
+
+func TestClientRecoveryIsForClients(t *testing.T) {
+	got := mistakesOf("x.conf", "listener {\nrole: route-container\nclientRecovery: reconnect\n}\n")
+	if !strings.Contains(got, "needs role: normal") {
+		t.Errorf("%q", got)
+	}
+}

@@ -107,6 +107,10 @@ func testAttribute(t *testing.T, section string, a *schema.Attribute) {
 	if a.Name == "retrySeconds" || a.Name == "deadLetterAddress" {
 		base = attributes{"name": "e", "prefix": "a", "workQueue": true}
 	}
+	if a.Name == "clientRecovery" {
+		base = maps.Clone(base)
+		base["role"] = "normal"
+	}
 	given := attributes{}
 	maps.Copy(given, base)
 	given[a.Name] = sampleOf(a, base[a.Name])

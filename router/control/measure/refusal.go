@@ -11,6 +11,9 @@ const (
 	SiteRefusal       = "site" // the connection or enrolment of another router
 )
 
+// IdleRule is the Refusal.Rule of a client that was closed as idle while it held messages.
+const IdleRule = "idleTimeoutSeconds"
+
 // A Refusal counts how often one rule has refused the same thing to one peer.
 type Refusal struct {
 	Kind    string

@@ -152,6 +152,7 @@ listener:
   outgoingLowBytes: []
   unboundBytes: []
   initialCredit: []
+  clientRecovery: ["auto", "reconnect"]
   localTransactions: []
   transactionTimeoutSeconds: []
   maxTransactionBytes: []

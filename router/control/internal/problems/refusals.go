@@ -68,6 +68,24 @@ func closedForMemory(s *Snapshot) (list []finding) {
 	return list
 }
 
+// idleReceivers finds each address whose receivers were closed as idle while they held its messages.
+func idleReceivers(s *Snapshot) (list []finding) {
+	for _, group := range groupBy(s.Refusals, func(r *refusals.Row) (string, bool) { return r.Address, r.Rule == measure.IdleRule }) {
+		r := sumRefusals(group)
+		_, host := userAndHost(&r)
+		name := cmp.Or(r.Address, "other addresses")
+		list = append(list, found(measure.Problem{
+			Type: "refusal", Name: name, Address: r.Address, Peers: []string{host}, Since: r.Since,
+			Text: fmt.Sprintf("router %s closed %s with unsettled messages of %q, the last one from %s: %s",
+				s.ID, Count(r.Count, "connection"), Short(name), host, r.Reason),
+			Advice: "If the client was busy, raise the listener's idleTimeoutSeconds above its prefetch times its longest job, " +
+				"or lower its prefetch; this clears ten minutes after the last one. See who was closed",
+			Command: s.here(seeRefusals),
+		}))
+	}
+	return list
+}
+
 // refusedLogins finds each user and host, from the first refusal on.
 func refusedLogins(s *Snapshot) (list []finding) {
 	groups := groupBy(s.Refusals, func(r *refusals.Row) (string, bool) {
@@ -95,10 +113,11 @@ func (s *Snapshot) stillRefused(r *refusals.Row) bool {
 	return r.Unresolved > 0 && s.Now.Sub(r.Last) < refusalsEnd
 }
 
-// persistentRefusals finds each rule that keeps refusing something, except for the two kinds of problem above.
+// persistentRefusals finds each rule that keeps refusing something, except for the kinds of problem above.
 func persistentRefusals(s *Snapshot) (list []finding) {
 	key := func(r *refusals.Row) (string, bool) {
-		return r.Kind + "/" + r.Vhost + "/" + r.Rule, !r.AtLogin && r.Rule != refusals.Eviction && s.stillRefused(r)
+		hasOwnKind := r.AtLogin || r.Rule == refusals.Eviction || r.Rule == measure.IdleRule
+		return r.Kind + "/" + r.Vhost + "/" + r.Rule, !hasOwnKind && s.stillRefused(r)
 	}
 	retried := func(r *refusals.Row) bool { return r.Count >= minRetries && r.Last.Sub(r.Since) >= shortGrace(s) }
 	for _, group := range groupBy(s.Refusals, key) {

@@ -39,6 +39,10 @@ var rules = []rule{
 		others: "other clients were closed for lack of memory at router %s", seeAll: seeRefusals,
 	},
 	{
+		kind: measure.IdleReceiver, find: idleReceivers, heading: "Receiver of %q closed as idle",
+		others: "other addresses had receivers closed as idle at router %s", seeAll: seeRefusals,
+	},
+	{
 		kind: measure.RefusedLogin, find: refusedLogins, heading: "Login refused",
 		others: "other users and hosts cannot log in at router %s", seeAll: seeRefusals,
 	},

@@ -111,6 +111,7 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 	c := &connection{via: l.cfg.Name, listener: l.Name, cost: l.cfg.Cost, extra: l.cfg.OpenProperties, others: l.cfg.FailoverURLs, tokens: l.tokens}
 	c.login = login.Login{Listener: l.cfg, Methods: l.methods, From: auth.Source(peer.Conn.RemoteAddr().String()), TLS: peer.TLS, Began: time.Now()}
 	cfg.SASLServer, cfg.RequireSASL = c.login.SASL, l.cfg.AuthenticatePeer
+	cfg.NeedsReconnect = l.cfg.ClientRecovery == "reconnect"
 	if l.tokens != nil {
 		cfg.MaxSASLFrame = maxTokenFrame
 	}

@@ -12,6 +12,8 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/router/internal/addressing/reserved"
 	"sluice/router/qd"
@@ -68,6 +70,12 @@ func (s *Server) recordRefusal(c *connection, refused transport.Refusal) {
 		r.Kind = measure.MessageRefusal
 	}
 	switch {
+	case refused.Idle && c.Role != config.RoleNormal: // live.State counts that as an interruption
+		return
+	case refused.Idle:
+		r.Kind, r.Rule = measure.ConnectionRefusal, measure.IdleRule
+	case byGroup && c.Role.BetweenRouters() && s.dispensable(refused.Attach):
+		return
 	case byGroup && c.Role.BetweenRouters() && forUplink(refused.Attach):
 		r.Kind, r.Rule = measure.SiteRefusal, rule
 	case byGroup, rule != "" && !c.Role.BetweenRouters():
@@ -86,6 +94,16 @@ func (s *Server) recordRefusal(c *connection, refused transport.Refusal) {
 	if r.Kind == measure.SiteRefusal || err == links.ErrOversize {
 		c.endRecorded = true
 	}
+}
+
+// dispensable reports whether a link is one that every edge router asks for, but that only link routes need, and
+// there are none.
+func (s *Server) dispensable(a *frames.Attach) bool {
+	if to := requestedAddress(a); to != address.Management && to != qd.Lookup {
+		return false
+	}
+	own, others := s.shared.Routes.Counts()
+	return own+others == 0
 }
 
 // forUplink reports whether an edge router asks for a link for itself, rather than for its clients.

@@ -16,6 +16,9 @@ import (
 	"sluice/router/listen"
 )
 
+// clientIdleSeconds exceeds the default, since many clients send no heartbeats while they process prefetched messages.
+const clientIdleSeconds = "60"
+
 // A siteConfig is what "mesh init" and "mesh join" write.
 type siteConfig struct {
 	enroll.Site
@@ -104,7 +107,7 @@ func (s siteConfig) text() []byte {
 		"managementFileAccess", "none")
 	w.section("The router updates the certificate and CRL in meshDir, so it must be writable.",
 		"sslProfile", "name", "mesh", "meshDir", string(s.Dir), "uidFormat", "n")
-	w.listener("Clients, without authentication.", "amqp", s.Clients, "maxFrameSize", "65536")
+	w.listener("Clients, without authentication.", "amqp", s.Clients, "maxFrameSize", "65536", "idleTimeoutSeconds", clientIdleSeconds)
 	w.listener("Console, health and metrics.", "http", s.HTTP, "http", "yes")
 	if s.Address.Host != "" {
 		w.listener("Other sites, directly or through a WebSocket reverse proxy.", "mesh", s.Mesh, "role", "inter-router", "acceptEdges", "yes",

@@ -2,6 +2,7 @@ package meshcmd
 
 import (
 	"cmp"
+	_ "embed"
 	"errors"
 	"os"
 	"strings"
@@ -17,7 +18,8 @@ func meshInitCommand() *cli.Command {
 		Name:      "init",
 		Usage:     "create a CA and the first site",
 		ArgsUsage: "[NAME]",
-		Description: "Writes DIR/sluice.conf for a router called NAME, by default like this machine.\n" + aboutAddresses + "\n\n" +
+		Description: "Writes DIR/sluice.conf for a router called NAME, by default like this machine.\n" +
+			"Also writes DIR/mesh.yaml, unless it exists: a commented start for \"sluice mesh apply\".\n" + aboutAddresses + "\n\n" +
 			"Examples:\n" +
 			"   sluice mesh init paris --address paris.example.com\n" +
 			"   sluice mesh init paris --address paris.example.com --client-hosts paris.example.com,192.0.2.7",
@@ -69,5 +71,26 @@ func meshInit(c *cli.Context, dir enroll.Dir, name string) error {
 	command.Notef(c, "Created a mesh. Site %s holds its CA, and accepts other sites at %s.", conf.Name, conf.Address)
 	conf.noteClients(c)
 	noteStart(c, dir)
+	path := dir.Path("mesh.yaml")
+	switch err := writeStarter(path); {
+	case err == nil:
+		command.Notef(c, "For work queues, topics and permissions, edit this example and apply it: sluice mesh apply %s%s",
+			quotePath(path), onlyIf(c.IsSet("dir"), " --dir "+quotePath(string(dir))))
+	case !errors.Is(err, os.ErrExist):
+		command.Notef(c, "warning: cannot write the example configuration: %v", err)
+	}
 	return nil
+}
+
+//go:embed mesh.yaml
+var starter []byte
+
+// writeStarter writes an example of the mesh's configuration to a new file.
+func writeStarter(path string) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(starter)
+	return errors.Join(err, f.Close())
 }

@@ -1,12 +1,14 @@
 package runcmd
 
 import (
+	"cmp"
 	"os"
 
 	"github.com/urfave/cli/v2"
 
 	"sluice/cmd/internal/command"
 	"sluice/router/control/config"
+	"sluice/router/control/enroll"
 )
 
 // loadConfig loads the files, or the default configuration if there are none.
@@ -33,6 +35,11 @@ func overridesOf(c *cli.Context) config.Overrides {
 	return config.Overrides{
 		Listen: command.SplitLists(c.StringSlice("listen"), func(string) bool { return false }), HTTP: c.String("http"), ID: c.String("id"), LogLevel: c.String("log-level"),
 	}
+}
+
+// siteConfig is the file that "sluice mesh" writes without --dir.
+func siteConfig() string {
+	return enroll.Dir(cmp.Or(os.Getenv("SLUICE_MESH_DIR"), "sluice-mesh")).Path(enroll.ConfigFile)
 }
 
 func fileExists(path string) bool {

@@ -92,6 +92,9 @@ func run(c *cli.Context, assemble Assembler) error {
 	}
 	log := logs.Logger(logging.Router)
 	warnAbout(&log, cfg)
+	if site := siteConfig(); len(names) == 0 && fileExists(site) {
+		log.Warn().Msgf("this router is not part of a mesh; to start the site, use: sluice run -c %s", measure.Argument(site))
+	}
 	reporter, lastCrash := startCrashReports(c.String("crash-dir"), cfg, &log)
 	files := &reloader{names: names, overrides: overrides, logs: logs, current: cfg}
 	err = serve(c, assemble, cfg, logs, lastCrash, files)

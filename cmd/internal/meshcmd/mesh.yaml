@@ -1,0 +1,25 @@
+# A start for the configuration that all sites share. Edit it, and publish it with "sluice mesh apply FILE"; until then it
+# has no effect. "sluice guide recipe-office-and-shops" shows a whole system, with a sender that survives restarts.
+address:
+  # Each job goes to one worker, and waits while there is none. One that fails for five minutes goes to "failed".
+  # Routers store nothing on disk, so a sender must resend what has no outcome when its connection ends.
+  - {prefix: jobs, workQueue: true, retrySeconds: 300, deadLetterAddress: failed}
+  - {prefix: failed, workQueue: true, retrySeconds: 3600}  # keep a receiver attached
+  # Every connected subscriber gets each message. One that holds up the others for 5 s is skipped.
+  - {prefix: news, distribution: topic, multicastPatienceSeconds: 5}
+
+# Without a policy, every site and client may use every address. Interior sites always trust each other.
+policy: {enableVhostPolicy: true}
+vhost:
+  - hostname: $default
+    groups:
+      # Edge sites and remote clients, unless another group names them. ${user} is the name that you invited.
+      confined:
+        users: "*"
+        remoteHosts: "*"
+        sources: news, news/*, jobs/to/${user}       # what they may receive
+        targets: jobs/from/${user}, failed, _topo/*  # where they may send; _topo/* is for replies
+        allowDynamicSource: true                     # every edge router needs these two
+        allowAnonymousSender: true
+      # Programs on a router's own machine. Beyond an edge router, they have only the rights of that site.
+      $local: {users: anonymous, remoteHosts: 127.0.0.1, sources: "*", targets: "*", allowDynamicSource: true, allowTap: true}

@@ -24,6 +24,7 @@ func TestReadmeSites(t *testing.T) {
 $ sluice send greetings hello --url amqp://127.0.0.1:5674 &
 $ sluice receive greetings --count 1 --url amqp://127.0.0.1:5673
 hello
+$ sluice mesh apply sluice-mesh/mesh.yaml
 `))
 }
 

@@ -56,6 +56,7 @@ type attempts struct {
 	timeouts   int           // rounds that have ended by waiting
 	returnedAt int64         // when it has come back last
 	pause      time.Duration // from then on
+	unsureFor  time.Duration // in History.Unsure since its last failure; that counts if it fails again
 	holdsPlace bool          // see job.HoldPlace
 }
 
@@ -103,7 +104,7 @@ func (j job) Review(outlets iter.Seq[*Outlet], sweep bool, period time.Duration)
 	switch {
 	case decision.GiveUp != "":
 		t.state, t.reason = RoundFinal, decision.GiveUp
-	case decision.Pause > 0 && t.state != RoundFinal:
+	case decision.Pause > 0:
 		t.state, t.pause = RoundPaused, decision.Pause
 	}
 	return t.state
@@ -148,12 +149,16 @@ func (t *attempts) endRound(kind jobKind, returns bool) retry.Event {
 		t.workers, h.Rounds = r.workers, 0
 	}
 	if h.Rounds++; !r.seen && h.Rounds == 1 {
+		if h.Unsure++; h.Failures > 0 {
+			t.unsureFor += r.took
+		}
 		return retry.Returned
 	}
 	if h.Failures > 0 || h.Rounds > 1 {
-		h.Tried += r.took
+		h.Tried += r.took + t.unsureFor
 	}
 	h.Failures++
+	t.unsureFor = 0
 	return retry.RoundFailed
 }
 
@@ -169,11 +174,8 @@ func (t *attempts) nextRound() { t.state, t.round = RoundNone, round{} }
 func (t *attempts) cameBack(past settle.History, sentAt int64) (took time.Duration) {
 	now, h := clock.Now(), &t.history
 	away := time.Duration(now - sentAt)
-	switch {
-	case past.Exhausted:
+	if past.Exhausted {
 		h.Exhausted, h.Tried = true, h.Tried+away
-		away = 0
-	case t.returnedAt == 0:
 		away = 0
 	}
 	if t.returnedAt != 0 {

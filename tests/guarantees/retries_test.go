@@ -70,6 +70,8 @@ func TestRetries(t *testing.T) {
 		"Prefetch":       {releasedPrefetchIsNotCharged, config.Address{}},
 		"HungPrefetch":   {prefetchOfAHungWorkerIsNotCharged, config.Address{UnsettledTimeout: time.Second}},
 		"Pollers":        {jobThatAllPollersReleaseEnds, config.Address{}},
+		"Batches":        {releasedBatchesEnd(6, 65), config.Address{}},
+		"BatchPeriod":    {releasedBatchesEnd(3, 70), config.Address{Retry: 40 * time.Second}},
 		"OrderedPolls":   {jobThatFailsEachPollEnds, config.Address{SingleActive: true}},
 		"Vacancy":        {vacancyIsNoWorker, config.Address{}},
 		"Closest":        {jobLeavesTheNearestWorker, config.Address{Distribution: config.Closest}},
@@ -272,6 +274,30 @@ func jobThatAllPollersReleaseEnds(f *fixture) {
 		}
 	}
 	f.wantRejected(job, "used up its attempts")
+}
+
+// A worker attaches once a second, and releases all that it gets. With 20 failures for each job as the first of a batch, that
+// would take 120 polls for six.
+func releasedBatchesEnd(jobs, polls int) func(*fixture) {
+	return func(f *fixture) {
+		w := f.worker(f.far, f.source, 0, 0)
+		all := f.send(f.newSender(), jobs, 100, traits{})
+		for range polls {
+			next := f.worker(f.far, f.source, 0, time.Hour)
+			f.sleep(time.Millisecond)
+			w.close()
+			w = next
+			w.grant(all.count, false)
+			f.sleep(sweepInterval)
+			w.grant(0, true)
+			f.sleep(time.Millisecond)
+			for _, d := range w.pending {
+				w.answer(d, messaging.Released)
+			}
+		}
+		f.wantOutcomes(all, messaging.StateRejected)
+		f.wantGivenUp(all.count, "used up its attempts")
+	}
 }
 
 func vacancyIsNoWorker(f *fixture) {

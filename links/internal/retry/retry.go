@@ -26,6 +26,7 @@ type History struct {
 	Refusals  int           // deliveries that a worker has released or modified
 	Failures  int           // rounds in which all workers have refused it
 	Rounds    int           // such rounds in a row with the same workers
+	Unsure    int           // rounds in which it was released behind another job, and so perhaps only prefetched
 	Exhausted bool          // the router of its workers has given it up
 	Tried     time.Duration // at workers and in pauses, since it first failed
 }
@@ -62,7 +63,7 @@ func Decide(e Event, h History, s Settings) Decision {
 	switch {
 	case h.Crashes >= maxCrashes:
 		return Decision{GiveUp: Crashed}
-	case h.usedUp(s) && h.Tried >= s.Period:
+	case h.usedUp(e, s) && h.Tried >= s.Period:
 		return Decision{GiveUp: Failed}
 	case e == RoundFailed:
 		return Decision{Pause: max(min(h.Tried/4, MaxPause, s.Period-h.Tried), time.Nanosecond)}
@@ -71,10 +72,12 @@ func Decide(e Event, h History, s Settings) Decision {
 }
 
 // usedUp reports whether the message has had the attempts that it gets however short the period is.
-func (h History) usedUp(s Settings) bool {
+func (h History) usedUp(e Event, s Settings) bool {
 	switch {
 	case h.Exhausted, h.Rounds >= maxRounds:
 		return true
+	case s.WorkQueue && e == RoundFailed && h.Failures >= maxRounds && h.Failures+h.Unsure >= maxFailures:
+		return true // it really fails, so its workers take batches
 	case s.WorkQueue: // whose workers may keep changing, as a polling consumer does with each poll
 		return h.Failures >= maxFailures || h.Losses >= maxDeliveries
 	}

@@ -89,9 +89,9 @@ func (g *guard) ExplainGate(r *links.Receiver) (gate links.Gate, reason links.Wa
 func (g *guard) Leave(r *links.Receiver) {
 	g.Forwarder.Leave(r)
 	if g.jobs != nil {
-		g.jobs.Leave(r, g.of.leftovers(), "")
+		g.jobs.Leave(r, g.of.leftovers(), leftover.Queue{Key: g.jobs.to.Key, Gate: g.jobs.to.Gate})
 	} else if !r.Anonymous() && r.Jobs() > 0 { // its target has become a work queue
-		new(leftover.Sender).Leave(r, g.of.leftovers(), "")
+		new(leftover.Sender).Leave(r, g.of.leftovers(), leftover.Queue{})
 	}
 }
 

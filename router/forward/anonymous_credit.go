@@ -69,12 +69,11 @@ func (n *Anonymous) rejectWaitingJobs(a *Address, r *links.Receiver, batch []*li
 	})
 }
 
-// onlyQueue returns the key of the address that has got all messages of the link, or "".
-func (n *Anonymous) onlyQueue() string {
+func (n *Anonymous) onlyQueue() leftover.Queue {
 	if n.first == nil || n.first.resolves() {
-		return ""
+		return leftover.Queue{}
 	}
-	return n.first.Key
+	return leftover.Queue{Key: n.first.Key, Gate: n.first.Gate}
 }
 
 // backedUp reports whether more messages of a limited link would probably wait.

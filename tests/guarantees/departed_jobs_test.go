@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	"sluice/amqp/amqptest"
 	"sluice/amqp/messaging"
+	"sluice/buffers"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
@@ -127,26 +130,106 @@ func TestDeparted_JobsLeaveHealthyQueuesOpen(t *testing.T) {
 		t.Run(fmt.Sprint("anonymous=", anonymous), func(t *testing.T) {
 			withFleet(t, 32<<20, []string{"A"}, func(f fleet) {
 				f.anonymous = anonymous
-				for i := range queues {
-					f.hungReceiver(f.far, device(i), slowCredit)
-				}
-				for i := 0; f.leaveJobs(device(i%queues), 1, 200_000) > 0; i++ {
-					if f.messages[len(f.messages)-1].outcome == messaging.StateRejected {
-						break
-					}
-					if f.near.router.Memory().Short() {
-						f.Fatalf("memory is short after %d jobs", i)
-					}
-				}
+				f.fillMemory(queues)
 				f.wantFlowing("devices/healthy")
 				f.wantFlowing("plain")
-				for i := range queues {
-					f.worker(f.far, device(i), 10, 0)
-				}
-				f.sleep(timeout)
+				f.drain(queues)
 			})
 		})
 	}
+}
+
+// fillMemory leaves jobs at queues with a hung worker, until their producers are held back or rejected.
+func (f fleet) fillMemory(queues int) {
+	for i := range queues {
+		f.hungReceiver(f.far, device(i), slowCredit)
+	}
+	for i := 0; f.leaveJobs(device(i%queues), 1, 200_000) > 0 && f.messages[len(f.messages)-1].outcome != messaging.StateRejected; i++ {
+		if f.near.router.Memory().Short() {
+			f.Fatalf("memory is short after %d jobs", i)
+		}
+	}
+}
+
+func (f fleet) drain(queues int) {
+	for i := range queues {
+		f.worker(f.far, device(i), 10, 0)
+	}
+	f.sleep(timeout)
+}
+
+// Beyond the mark, workers hold more jobs than the allowance. Each may need a new sender to finish its job.
+func TestDeparted_WorkersCanSend(t *testing.T) {
+	const full, busy = 16, 20
+	for _, anonymous := range []bool{false, true} {
+		t.Run(fmt.Sprint("anonymous=", anonymous), func(t *testing.T) {
+			withFleet(t, 32<<20, []string{"A"}, func(f fleet) {
+				f.anonymous = anonymous
+				f.fillMemory(full)
+				var workers []*worker
+				for i := range busy {
+					workers = append(workers, f.worker(f.far, device(full+i), 1, time.Hour))
+					f.sleep(tick)
+					f.leaveJobs(device(full+i), 1, 60_000)
+				}
+				f.awaitReceived(tick, busy, workers...)
+				if !anonymous && f.leaveJobs(device(full), 1, 100)+f.leaveJobs(device(full), 1, 100) != 1 {
+					f.Error("senders must get credit until a job waits at their queue")
+				}
+				f.wantFlowing("devices/healthy")
+
+				for _, w := range workers[1:] { // their jobs now spend the allowance
+					w.conn.abort()
+				}
+				next := f.worker(f.far, "devices/next", 10, 0)
+				f.sleep(2 * sweepInterval)
+				if f.leaveJobs("devices/next", 1, 100) > 0 {
+					f.Error("a producer has credit beyond the allowance")
+				}
+				attach := amqptest.Sending("result", 1, map[bool]string{false: "devices/next"}[anonymous])
+				results := f.senderOn(workers[0].session.attach(attach))
+				sendTo(results, 3, 100, "devices/next")
+				f.awaitReceived(sweepInterval, 3, next)
+				if f.sleep(sweepInterval); anonymous {
+					sendTo(results, 1, 100, "devices/absent")
+					f.sleep(sweepInterval)
+					if m := f.messages[len(f.messages)-1]; m.outcome != messaging.StateRejected {
+						f.Errorf("a job that would have to wait is %v", m.outcome)
+					}
+				}
+				workers[0].finishJob()
+				f.drain(full + busy)
+			})
+		})
+	}
+}
+
+// With 7 KiB for each link instead of their one connection, these jobs would seem to take 9 MiB.
+func TestDeparted_AConnectionIsChargedOnce(t *testing.T) {
+	const queues, each = 5, 200
+	withFleet(t, 32<<20, []string{"A"}, func(f fleet) {
+		session := f.dial("producer", f.near, config.RoleNormal).begin(0, false, sessionWindow)
+		for q := range queues {
+			f.hungReceiver(f.far, device(q), slowCredit)
+			for i := q * each; i < (q+1)*each; i++ {
+				s := f.senderOn(session.attach(amqptest.Sending(fmt.Sprint(i), uint32(i), device(q))))
+				sendTo(s, 1, 8, device(q))
+				f.sleep(time.Millisecond)
+				s.link.detach()
+			}
+		}
+		memory := f.near.router.Memory()
+		others := memory.NewHolder(buffers.Client, nil)
+		others.Charge(memory.Available() - 2<<20) // the mark is 6 MiB
+		late := f.sender(f.near, device(0))
+		f.sleep(tick)
+		if len(f.messages) != queues*each || late.credit() <= 1 {
+			f.Errorf("a new sender has %d credits after %d jobs", late.credit(), len(f.messages))
+		}
+		others.Charge(-others.Held())
+		others.Close()
+		f.drain(queues)
+	})
 }
 
 func TestDeparted_JobsCountAfterReload(t *testing.T) {

@@ -15,15 +15,6 @@ import (
 // Jobs outlast both their sender and their worker, and there may be any number of queues, so no mark of an address
 // bounds them. A link that has ended stays charged with its jobs until they end, wherever they wait or are kept.
 
-// The scopes in which jobs add up. Each is a part of the next.
-const (
-	ofTarget = iota // of one user, whose anonymous links count as one target
-	ofUser
-	ofTenant
-	scopes
-	ofAnonymous // the part of that target which has gone to one queue
-)
-
 const (
 	// About what jobs keep alive of their link and its connection.
 	endedLinkBytes  = 1 << 10
@@ -32,22 +23,13 @@ const (
 	recountPause = 10 * time.Microsecond
 )
 
-type jobKey struct {
-	scope                int
-	tenant, user, target string
-}
-
-func (a Account) jobKeys(target string) [scopes]jobKey {
-	k := a.key
-	return [...]jobKey{{ofTarget, k.tenant, k.user, target}, {ofUser, k.tenant, k.user, ""}, {ofTenant, k.tenant, "", ""}}
-}
-
 // A jobSum is the memory of the jobs in one scope.
 type jobSum struct {
-	links   int
-	bytes   int64
-	largest int64 // the bytes of its largest part
-	excess  int64 // the bytes that were sent beyond the mark
+	links    int
+	bytes    int64
+	largest  int64 // the bytes of its largest part
+	excess   int64 // the bytes that count against the allowance
+	atWorker bool  // a link has had the exemption of this queue; see count
 }
 
 // weight counts the largest part as at most a quarter of the mark, so that it does not stop the others. S may be nil.
@@ -60,9 +42,16 @@ func (s *jobSum) weight(mark int64) int64 {
 
 func (s *jobSum) exceeds(allowance int64) bool { return s != nil && s.excess >= allowance }
 
+// A Queue is the address that has got all messages of a link. The zero value stands for several.
+type Queue struct {
+	Key  string
+	Gate func() links.Gate // takes no lock
+}
+
 // A jobLink is a link that has ended with jobs.
 type jobLink struct {
 	link      *links.Receiver
+	queue     Queue
 	meanBytes int64     // of its messages
 	excess    bool      // it ended beyond the mark
 	sums      []*jobSum // each is a part of the next
@@ -83,11 +72,16 @@ func (c *jobCharges) count(l jobLink) (done bool) {
 			bytes += connectionBytes
 		}
 	}
+	// One link for each queue with a worker spends no allowance, or busy workers would use it up and could then not send.
+	excess := l.excess
+	if own := l.sums[0]; excess && !own.atWorker && l.queue.Gate != nil && l.queue.Gate() == links.GateOpen {
+		own.atWorker, excess = true, nearlyFull(l.link.Conn().Holder().Pool())
+	}
 	var part int64
 	for _, s := range l.sums {
 		s.links++
 		s.bytes += bytes
-		if l.excess {
+		if excess {
 			s.excess += bytes
 		}
 		s.largest, part = max(s.largest, part), s.bytes
@@ -98,16 +92,20 @@ func (c *jobCharges) count(l jobLink) (done bool) {
 // jobCharges is the part of a Ledger for jobs. It is guarded by the lock of that.
 type jobCharges struct {
 	links     []jobLink
-	sums      map[jobKey]*jobSum
+	sums      map[Account]*jobSum
 	counted   map[*transport.Conn]bool
 	goodUntil int64 // by clock.Now
 }
 
-func (c *jobCharges) add(r *links.Receiver, keys []jobKey, excess bool) {
+func (c *jobCharges) add(r *links.Receiver, user Account, queue Queue, excess bool) {
 	if c.sums == nil {
-		c.sums, c.counted = make(map[jobKey]*jobSum), make(map[*transport.Conn]bool)
+		c.sums, c.counted = make(map[Account]*jobSum), make(map[*transport.Conn]bool)
 	}
-	l := jobLink{link: r, excess: excess, meanBytes: int64(r.Counters.Bytes / max(r.Counters.Deliveries, 1))}
+	l := jobLink{link: r, queue: queue, excess: excess, meanBytes: int64(r.Counters.Bytes / max(r.Counters.Deliveries, 1))}
+	keys := []Account{user.within(targetJobs, r.Info().Key), user.within(userJobs, ""), user.within(tenantJobs, "")}
+	if r.Anonymous() && queue.Key != "" {
+		keys = slices.Insert(keys, 0, user.within(queueJobs, queue.Key))
+	}
 	for _, key := range keys {
 		if c.sums[key] == nil {
 			c.sums[key] = new(jobSum)
@@ -125,7 +123,7 @@ func (c *jobCharges) recount() {
 	}
 	clear(c.counted)
 	c.links = slices.DeleteFunc(c.links, c.count)
-	maps.DeleteFunc(c.sums, func(_ jobKey, s *jobSum) bool { return s.links == 0 })
+	maps.DeleteFunc(c.sums, func(_ Account, s *jobSum) bool { return s.links == 0 })
 	c.goodUntil = clock.Now() + int64(len(c.links))*int64(recountPause)
 	if len(c.links) == 0 {
 		*c = jobCharges{} // a map does not shrink
@@ -134,23 +132,22 @@ func (c *jobCharges) recount() {
 
 // gate decides for a new link while memory is scarce. The mark falls with the available memory, so the heaviest user
 // stops first, and leaves a quarter of it to the others.
-func (c *jobCharges) gate(keys [scopes]jobKey, memory *buffers.Pool) links.Gate {
-	anonymous := keys[ofTarget].target == ""
+func (c *jobCharges) gate(user Account, target string, memory *buffers.Pool) links.Gate {
 	mark := max(3*memory.Available(), MinHighBytes)
 	if memory.Limit() == 0 {
 		mark = 2 * defaultMemory // links are limited from half of the mark
 	}
-	own := c.sums[keys[ofTarget]].weight(mark)
-	lastResort := memory.Limit() != 0 && memory.Free() < memory.Limit()/8
-	if s := c.sums[keys[ofTarget]]; s != nil && lastResort {
-		own = s.bytes
+	atTarget, lastResort := c.sums[user.within(targetJobs, target)], nearlyFull(memory)
+	own := atTarget.weight(mark)
+	if atTarget != nil && lastResort {
+		own = atTarget.bytes
 	}
-	if !anonymous { // an anonymous link may be for other addresses
-		own = max(own, c.sums[keys[ofUser]].weight(mark))
+	if target != "" { // an anonymous link may be for other addresses
+		own = max(own, c.sums[user.within(userJobs, "")].weight(mark))
 	}
-	tenantFull := memory.Limit() != 0 && c.sums[keys[ofTenant]].weight(mark) >= 2*mark
+	tenantFull := memory.Limit() != 0 && c.sums[user.within(tenantJobs, "")].weight(mark) >= 2*mark
 	// Users outside tenants have nothing in common, so they stop together only as the last resort.
-	together := keys[ofTenant].tenant != "" || lastResort
+	together := user.key.tenant != "" || lastResort
 	switch {
 	case own >= mark, tenantFull && together:
 		return links.GateFull
@@ -158,6 +155,10 @@ func (c *jobCharges) gate(keys [scopes]jobKey, memory *buffers.Pool) links.Gate 
 		return links.GateLimited
 	}
 	return links.GateOpen
+}
+
+func nearlyFull(memory *buffers.Pool) bool {
+	return memory.Limit() != 0 && memory.Free() < memory.Limit()/8
 }
 
 // limitsJobs reports whether jobs can hold back a link now. Without a memory limit they hold back only anonymous ones,
@@ -194,13 +195,13 @@ func (a Account) restraint(r *links.Receiver) restraint {
 	}
 	a.ledger.mu.Lock()
 	defer a.ledger.mu.Unlock()
-	c, keys := &a.ledger.jobs, a.jobKeys(target)
-	if c.gate(keys, memory) != links.GateOpen && clock.Now() >= c.goodUntil {
+	c := &a.ledger.jobs
+	if c.gate(a, target, memory) != links.GateOpen && clock.Now() >= c.goodUntil {
 		c.recount()
 	}
 	allowance := cmp.Or(memory.Limit(), 2*defaultMemory) / allowanceDivisor
-	user, tenant := c.sums[keys[ofUser]], c.sums[keys[ofTenant]]
-	switch gate := c.gate(keys, memory); {
+	user, tenant := c.sums[a.within(userJobs, "")], c.sums[a.within(tenantJobs, "")]
+	switch gate := c.gate(a, target, memory); {
 	case gate == links.GateOpen:
 		return unrestrained
 	case gate == links.GateLimited:
@@ -230,12 +231,13 @@ func (l *Ledger) JobOwners(memory *buffers.Pool) []JobOwner {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	owners := make(map[JobOwner]bool)
-	for k, s := range l.jobs.sums {
-		if k.scope != ofTarget || s.bytes == 0 || !limitsJobs(k.target, memory) {
+	for a, s := range l.jobs.sums {
+		k := a.key
+		if k.scope != targetJobs || s.bytes == 0 || !limitsJobs(k.target, memory) {
 			continue
 		}
-		if keys := l.Account(k.tenant, k.user).jobKeys(k.target); l.jobs.gate(keys, memory) != links.GateOpen {
-			owners[JobOwner{k.tenant, k.user, l.jobs.sums[keys[ofUser]].bytes}] = true
+		if l.jobs.gate(a, k.target, memory) != links.GateOpen {
+			owners[JobOwner{k.tenant, k.user, l.jobs.sums[a.within(userJobs, "")].bytes}] = true
 		}
 	}
 	return slices.Collect(maps.Keys(owners))

@@ -9,7 +9,7 @@ import (
 
 func TestJobsHoldBackAsFewAsPossible(t *testing.T) {
 	const mb = 1 << 20
-	type sums = [scopes]struct{ bytes, largest int64 } // in MiB
+	type sums = [3]struct{ bytes, largest int64 } // in MiB
 	for _, c := range []struct {
 		name, tenant, target string
 		free                 int64 // of 40 MiB; with 14, the mark is 12
@@ -34,11 +34,12 @@ func TestJobsHoldBackAsFewAsPossible(t *testing.T) {
 		memory.SetLimit(40 * mb)
 		holder := memory.NewHolder(buffers.Client, nil)
 		holder.Charge((40 - c.free) * mb)
-		charges, keys := jobCharges{sums: map[jobKey]*jobSum{}}, new(Ledger).Account(c.tenant, "ann").jobKeys(c.target)
+		charges, user := jobCharges{sums: map[Account]*jobSum{}}, new(Ledger).Account(c.tenant, "ann")
+		keys := []Account{user.within(targetJobs, c.target), user.within(userJobs, ""), user.within(tenantJobs, "")}
 		for i, s := range c.sums {
 			charges.sums[keys[i]] = &jobSum{bytes: s.bytes * mb, largest: s.largest * mb}
 		}
-		if got := charges.gate(keys, memory); got != c.want {
+		if got := charges.gate(user, c.target, memory); got != c.want {
 			t.Errorf("%s: the gate is %d, want %d", c.name, got, c.want)
 		}
 		holder.Charge(-holder.Held())

@@ -41,10 +41,33 @@ type Account struct {
 
 // An accountKey names a user. For routed links it may name another router or a target instead.
 type accountKey struct {
-	tenant, user     string
-	router, target   string
-	routed           bool // what routed links have left holds back no anonymous link
-	queues, allUsers bool // see queueAccounts
+	tenant, user   string
+	router, target string
+	routed         bool // what routed links have left holds back no anonymous link
+	scope          scope
+}
+
+// A scope says what an account is for. The zero value is for the backlogs that hold back links.
+type scope uint8
+
+const (
+	userQueues scope = iota + 1 // queues.go
+	tenantQueues
+
+	// Jobs add up in these (jobs.go). Each is a part of the next.
+	queueJobs  // that a user's anonymous links have sent to one queue
+	targetJobs // of one user, whose anonymous links count as one target
+	userJobs
+	tenantJobs
+)
+
+// within returns the user's account for a scope, or the tenant's.
+func (a Account) within(s scope, target string) Account {
+	a.key.scope, a.key.target = s, target
+	if s == tenantQueues || s == tenantJobs {
+		a.key.user = ""
+	}
+	return a
 }
 
 // Account returns that of a user. Tenants share none.

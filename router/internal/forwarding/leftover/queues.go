@@ -18,8 +18,7 @@ const (
 
 // queueAccounts returns those for the queues of the user and of the tenant. They hold back no link.
 func (a Account) queueAccounts() [2]Account {
-	a.key.queues = true
-	return [...]Account{a, {a.ledger, accountKey{tenant: a.key.tenant, queues: true, allUsers: true}}}
+	return [...]Account{a.within(userQueues, ""), a.within(tenantQueues, "")}
 }
 
 // ChargeQueue charges the user with a queue, or takes it off.

@@ -1,7 +1,6 @@
 package leftover
 
 import (
-	"slices"
 	"time"
 
 	"sluice/amqp/transport"
@@ -31,7 +30,7 @@ func (s *Sender) Admitted() bool { return s.admitted }
 func (s *Sender) Gate(r *links.Receiver, user Account, gate links.Gate, backlog bool) links.Gate {
 	s.restraint = user.restraint(r)
 	switch {
-	case gate == links.GateFull, s.restraint == stopped,
+	case gate == links.GateFull, s.restraint == stopped && !mayFinishWork(r.Conn()),
 		s.restraint >= beyondMark && (backlog || r.Jobs() > 0),
 		s.restraint >= slowed && r.Undelivered() > 0:
 		if !s.retry.Running() {
@@ -47,25 +46,26 @@ func (s *Sender) Gate(r *links.Receiver, user Account, gate links.Gate, backlog 
 	return gate
 }
 
+// mayFinishWork reports whether the client holds an unsettled message, and memory is left for what it has to send first.
+func mayFinishWork(c *transport.Conn) (holds bool) {
+	c.Sessions(func(s *transport.Session) { holds = holds || s.OldestSent() != nil })
+	return holds && !nearlyFull(c.Holder().Pool())
+}
+
 // Rejects reports whether a job of an anonymous link must not wait. It may always wait behind those of the same link.
 func (s *Sender) Rejects(r *links.Receiver, user Account) bool {
 	return s.restraint >= beyondMark && r.Jobs() == 0 && user.restraint(r) >= rejecting
 }
 
-// Leave charges the user with the jobs of the link, which has ended. Queue is the key of an anonymous link's only address, or "".
-func (s *Sender) Leave(r *links.Receiver, user Account, queue string) {
+// Leave charges the user with the jobs of the link, which has ended.
+func (s *Sender) Leave(r *links.Receiver, user Account, queue Queue) {
 	s.retry.Stop()
 	if !user.ownsJobs(r) || r.Undelivered() == 0 && r.Jobs() == 0 {
 		return
 	}
-	nested := user.jobKeys(r.Info().Key)
-	keys := nested[:]
-	if queue != "" {
-		keys = slices.Insert(keys, 0, jobKey{ofAnonymous, user.key.tenant, user.key.user, queue})
-	}
 	l := user.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.jobs.add(r, keys, s.restraint >= beyondMark)
+	l.jobs.add(r, user, queue, s.restraint >= beyondMark)
 	l.scheduleSweep()
 }

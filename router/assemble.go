@@ -73,6 +73,7 @@ func (r *Router) assemble(o Options) error {
 		shared.Table.Changes().Notify()
 		shared.Drift.SectionsChanged()
 		r.server.ConfigChanged()
+		failed.MultiTenant.Store(r.store.Listeners.Where(func(l *config.Listener) bool { return l.MultiTenant }) != nil)
 	}
 	r.topics = topics.NewIn(r.store, shared.Identity, shared.Table, shared.Place)
 	r.autoLinks = autolinks.NewAgentIn(r.store, shared.Identity, shared.Table, shared.Treatment, core)

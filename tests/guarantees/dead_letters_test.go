@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/amqp"
+	"sluice/amqp/amqptest"
 	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/control/config"
@@ -206,7 +207,11 @@ func TestDeadLetters_StayInTheirTenant(t *testing.T) {
 			if byPolicy {
 				o.Vhosts = []config.Vhost{allowTargets("$default", "*"), allowTargets("acme", "*")}
 			} else {
-				o.Configure = func(c *config.Config) { c.Listeners[0].MultiTenant = true }
+				o.Configure = func(c *config.Config) {
+					operators := c.Listeners[0]
+					operators.Port, c.Listeners[0].MultiTenant = "operators", true
+					c.Listeners = append(c.Listeners, operators)
+				}
 			}
 		}}
 		t.Run(fmt.Sprint("policy=", byPolicy), func(t *testing.T) {
@@ -215,11 +220,13 @@ func TestDeadLetters_StayInTheirTenant(t *testing.T) {
 				tenant := site{router: f.near.router, hostname: "acme"}
 				reader := f.deadLetterReader(tenant, "q rejected 1")
 				f.failingWorker(tenant, 10, messaging.Rejected(nil), everyJob)
-				all := []batch{f.send(f.readySender(tenant, "q"), 1, 100, traits{})}
-				if byPolicy { // an operator's job too
-					all = append(all, f.send(f.readySender(f.near, "acme/q"), 1, 100, traits{}))
+				own := f.send(f.readySender(tenant, "q"), 1, 100, traits{})
+				port := config.Role("operators")
+				if byPolicy {
+					port = config.RoleNormal
 				}
-				f.wantReceived(reader, all...)
+				operator := f.senderOn(f.dial("operator", f.near, port).begin(0, false, sessionWindow).attach(amqptest.Sending("operator", 0, "acme/q")))
+				f.wantReceived(reader, own, f.send(operator, 1, 100, traits{}))
 			})
 		})
 	}

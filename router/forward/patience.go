@@ -381,9 +381,22 @@ func (s *subscriber) sweepPatience(now int64, streaming []*Destination) {
 		return
 	}
 	s.lag.state = skipped
+	for w := range a.receiversWithPatience {
+		w.skipIfHung(now)
+	}
 	s.dropIfSkipped()
 	if a.waits.count > 0 {
 		a.match(nil)
+	}
+}
+
+// skipIfHung is for a worker whose subscription has exceeded the patience first. Other routers would take its unused
+// credit for a sign that the subscription has caught up. It keeps the rest of its time for the messages that it has.
+func (s *Destination) skipIfHung(now int64) {
+	if g := s.lag; g != nil && g.since != 0 && g.doneAt < now && s.credit() > 0 && s.AwaitRoom() {
+		since := g.since
+		s.setPacing(skipped)
+		g.since = since
 	}
 }
 

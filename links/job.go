@@ -47,10 +47,10 @@ type job struct{ d *Delivery }
 func (d *Delivery) Job() job { return job{d} }
 
 // IsOwn reports whether the message is a job, and this is its first router.
-func (j job) IsOwn() bool { return j.d.job != notJob && !j.d.relayed() && !j.d.isCopy }
+func (j job) IsOwn() bool { return j.IsJob() && !j.d.relayed() }
 
-// IsRelayed reports whether the message is a job that another router has sent here.
-func (j job) IsRelayed() bool { return j.d.job != notJob && j.d.relayed() && !j.d.isCopy }
+// IsJob reports whether the message is a job, at whichever router.
+func (j job) IsJob() bool { return j.d.job != notJob && !j.d.isCopy }
 
 // HoldPlace has a pre-settled job that has come back take the credit of its anonymous link again, until it ends. The marks
 // of an address do not hold such a link back.

@@ -29,6 +29,13 @@ func (d *Delivery) Strip(n int, credit, settled bool) {
 	d.to = append(d.to[:0], d.to[n:]...)
 }
 
+// TakeOver makes this the first router of a single message that was sent here by name and cannot go back, so that it may
+// go on to any other.
+func (d *Delivery) TakeOver() {
+	d.Origin, d.Here, d.onCredit, d.returned = 0, false, false, true
+	d.notes.hasFrom, d.notes.passed, d.notes.hops, d.notes.kept = false, span{}, 0, false
+}
+
 // OnCredit tells whether this router has given credit for the message.
 func (d *Delivery) OnCredit() bool { return d.onCredit }
 

@@ -315,7 +315,7 @@ func (a *Address) Kept(n int64) { a.retained.Add(n) }
 
 // Expired implements links.Address.
 func (a *Address) Expired(d *links.Delivery, n int) {
-	if d.Job().IsRelayed() && a.Control().Treatment().DeadLetter != "" { // its first router makes it a dead letter
+	if j := d.Job(); j.IsJob() && !j.IsOwn() && a.Control().Treatment().DeadLetter != "" { // its first router makes it a dead letter
 		a.Stats.current().GivenBack.Add(uint64(n))
 		return
 	}

@@ -119,6 +119,7 @@ func (c *remoteCredit) tick(now int64) {
 }
 
 // returnOverdue sends messages back to their router if the local receivers do not take them, since others may.
+// If that router no longer has them, this one looks for other receivers.
 func (c *remoteCredit) returnOverdue(q *queue, now int64) {
 	timeout := credit.Patience(q.router)
 	overdue := func(d *links.Delivery) bool { return d.Arrived <= now-timeout && d.Returnable() }
@@ -126,6 +127,9 @@ func (c *remoteCredit) returnOverdue(q *queue, now int64) {
 		c.host.dropIf(q, causeReturned, func(d *links.Delivery) bool {
 			// A stream that waits only for room would be asked for again at once.
 			return overdue(d) && (!d.Streamed() || c.dests.credit == 0)
+		})
+		c.host.dropIf(q, causeOrphaned, func(d *links.Delivery) bool {
+			return d.Settled() && d.Complete() && !d.Ordered && d.Audience == nil && d.Round() == links.RoundNone
 		})
 		return
 	}

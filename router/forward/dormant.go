@@ -30,7 +30,7 @@ func (c control) Suspend(urgent bool) bool {
 }
 
 func (a *Address) holdsMessages() bool {
-	if a.waits.count > 0 || a.retained.Load() > 0 || a.backlog() != nil {
+	if a.waits.count > 0 || a.retained.Load() > 0 || a.backlog() != nil || a.workers != nil && a.workers.letters.moving {
 		return true
 	}
 	if streams, _ := a.waits.load(); streams > 0 || a.resolvers.current.Load() != nil {

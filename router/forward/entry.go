@@ -63,6 +63,16 @@ func (e *entry) isStream() bool { return e.kind == streamEntry }
 
 func (e *entry) growing() bool { return !e.d.Complete() }
 
+// eachMessage cuts the rest of a run into single messages. It takes the caller's reference, and f gets one to each.
+func eachMessage(d *links.Delivery, by *transport.Conn, f func(*links.Delivery)) {
+	if d.Len() > 1 {
+		defer d.Release()
+	}
+	for range d.Left() {
+		f(d.Next(by))
+	}
+}
+
 // A cause says why an entry is dropped.
 type cause uint8
 
@@ -79,6 +89,7 @@ const (
 	causeReturned   // to the router that has sent it here
 	causeRefused    // by all workers, too often
 	causeNewFilter  // it enters the address again, to be evaluated
+	causeOrphaned   // it cannot be returned, so it waits again as a message of this router
 )
 
 // A dropping is an entry that has left its queue, and is dropped when the address is unlocked.
@@ -92,6 +103,13 @@ type dropping struct {
 func (a *Address) drop(e entry, why cause, by *transport.Conn) {
 	if why == causeNewFilter {
 		a.routeAgain(e, by, func() { a.enqueue([]*links.Delivery{e.d}, e.d.From().Conn()) })
+		return
+	}
+	if why == causeOrphaned {
+		eachMessage(e.d, by, func(d *links.Delivery) {
+			d.TakeOver()
+			a.again(d, by)
+		})
 		return
 	}
 	if why == causeGone && (e.kind != ownedEntry || e.d.Settled()) { // the cause matters only to a sender who waits for it
@@ -110,12 +128,12 @@ func (a *Address) drop(e entry, why cause, by *transport.Conn) {
 		return
 	}
 	isJob := e.kind == ownedEntry && why != causeAborted && e.d.Job().IsOwn()
-	if isJob && why == causeExpired && (deadLetters{a}).addExpired(e.d, by) {
+	if isJob && why == causeExpired && a.keepExpired(e.d, by) {
 		return
 	}
 	outcome := a.countDrop(&e, why)
 	if isJob {
-		deadLetters{a}.countGivenUp(e.d, int(e.left), outcome)
+		a.countGivenUp(e.d, int(e.left), outcome)
 	}
 	switch e.kind {
 	case ownedEntry:
@@ -166,7 +184,7 @@ func (a *Address) countDrop(e *entry, why cause) messaging.DeliveryState {
 // dropLocked is drop under the lock of the address.
 func (a *Address) dropLocked(e entry, why cause, by *transport.Conn) {
 	mayReroute := why == causeNoReceiver || why == causeGone
-	if e.isStream() || mayReroute || e.d.Job().IsOwn() || e.d.Job().IsRelayed() || a.takesUp(e.d) {
+	if e.isStream() || mayReroute || e.d.Job().IsJob() || a.takesUp(e.d) {
 		a.waits.dropLater(e, why)
 	} else {
 		a.drop(e, why, by)

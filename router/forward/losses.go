@@ -232,7 +232,7 @@ func (s addressed) CountMissed(d *links.Delivery, n int, outcome messaging.Deliv
 	switch {
 	case d.Job().IsOwn():
 		if !final || outcome.Kind != messaging.StateRejected {
-			deadLetters{a}.countGivenUp(d, n, outcome)
+			a.countGivenUp(d, n, outcome)
 		}
 	case a.isShared() && !d.FromInterior():
 		a.countLoss(n, why)

@@ -24,10 +24,7 @@ func (a *Address) reroute(batch []*links.Delivery, by *transport.Conn) (full *Ad
 		case to == nil && up == nil:
 			a.lose(d, by)
 		case d.Left() < d.Len(): // the others of the run stay with those who have them
-			for d.Left() > 0 {
-				a.reroute([]*links.Delivery{d.Next(by)}, by)
-			}
-			d.Release()
+			eachMessage(d, by, func(one *links.Delivery) { a.reroute([]*links.Delivery{one}, by) })
 		case to == nil:
 			a.routeAgain(newEntry(d), by, func() { up.sendUpInstead(a, d) })
 		case to.multicasts() && by != d.From().Conn():
@@ -78,7 +75,7 @@ func (a *Address) lose(d *links.Delivery, by *transport.Conn) {
 		d.DropBy(by, a.Stats.countGone(d, d.Left()))
 	default:
 		if d.Job().IsOwn() {
-			deadLetters{a}.countGivenUp(d, d.Left(), d.Undelivered())
+			a.countGivenUp(d, d.Left(), d.Undelivered())
 		} else {
 			a.suggestWorkQueue(d)
 		}

@@ -81,7 +81,7 @@ func (w *waiting) sweepRounds(dests *destinations, period time.Duration, c *remo
 
 // requeueReviewedLocked has messages that are in no queue wait again, unless their last round has ended.
 func (a *Address) requeueReviewedLocked(reviewed []entry, by *transport.Conn) {
-	back, letters := reviewed[:0], deadLetters{a}
+	back := reviewed[:0]
 	for _, e := range reviewed {
 		switch {
 		case e.d.Round() != links.RoundFinal:
@@ -90,8 +90,8 @@ func (a *Address) requeueReviewedLocked(reviewed []entry, by *transport.Conn) {
 			}
 		case e.d.FromInterior():
 			a.waits.dropLater(e, causeReturned)
-		case letters.takesLocked(e.d):
-			letters.addLocked(e.d, by)
+		case becomesDeadLetter(a, e.d):
+			a.ensureWorkersLocked().letters.add(a, e.d, by)
 		default:
 			a.waits.dropLater(e, causeRefused)
 		}

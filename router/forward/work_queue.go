@@ -13,6 +13,7 @@ import (
 // needed, and keeps the address among those that are swept.
 type workers struct {
 	handover  handover
+	letters   deadLetters
 	candidacy *candidacy // nil unless the address has singleActive and receivers here
 	wake      int64      // when Tick is called; 0 for never
 
@@ -137,7 +138,7 @@ func (a *Address) sweepWorkers(now int64) {
 	leaves := w.empty >= emptySweeps
 	if leaves {
 		w.lingers = false
-	} else if !w.lingers && w.candidacy == nil && w.handover.isOver() {
+	} else if !w.lingers && w.candidacy == nil && w.handover.isOver() && !w.letters.moving {
 		a.workers = nil
 	}
 	a.unlock(nil)

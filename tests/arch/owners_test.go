@@ -66,7 +66,7 @@ func TestPartsDoNotHoldTheAddress(t *testing.T) {
 		"other packages do":                     "Interest control previewer uplinkRemainder",
 		"the evaluator does":                    "filterBacklog publishBacklog publishRoute",
 		"an index of addresses, or its entry":   "ActiveSet Topics subscriber implicitTopic",
-		"it says where messages go from others": "Address Anonymous Spread dispatcher resolvedName parcel publication spreader nextHop feeds.node deadLetters",
+		"it says where messages go from others": "Address Anonymous Spread dispatcher resolvedName parcel publication spreader nextHop feeds.node",
 	} {
 		for name := range strings.FieldsSeq(names) {
 			allowed["forward."+name] = reason

@@ -289,9 +289,6 @@ func (m *mixed) checkClients() {
 		}
 	}
 	for _, p := range m.producers {
-		if p.open() && p.credit() == 0 && m.mayHoldOrphansForAPoll(p.conn.router) {
-			m.eventually(time.Minute, func() bool { return p.credit() > 0 })
-		}
 		if p.open() && p.credit() == 0 {
 			m.violation("no credit", "%s", p.name)
 		}

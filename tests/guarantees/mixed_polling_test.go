@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"sluice/amqp/messaging"
-	"sluice/tests/harness/bubble"
 )
 
 // consumerPolls has a queue consumer attach a few times. Each time it finishes one message at most, and closes.
@@ -32,14 +31,6 @@ func (m *mixed) consumerPolls() {
 		c.close()
 		c.resume()
 	}
-}
-
-// mayHoldOrphansForAPoll reports whether messages of a lost router may fill an address at r while they wait for the next
-// poll there (limits.md#polling-consumers).
-func (m *mixed) mayHoldOrphansForAPoll(r *bubble.Router) bool {
-	return slices.ContainsFunc(m.consumers, func(c *consumer) bool {
-		return c.polls && c.conn.router == r && time.Since(c.leftAt) <= time.Minute+sweepInterval && m.disrupted(c.leftAt, time.Now())
-	})
 }
 
 // checkPolls finds messages that have failed although a polling consumer has only prefetched them.

@@ -2,6 +2,7 @@ package guarantees
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -288,6 +289,26 @@ func TestDrainedLinkAtArtemisIsReplaced(t *testing.T) {
 		w.close()
 		if r.sleep(time.Minute); len(b.links) != 2 || !b.links[0].ended || !b.links[1].open() {
 			r.Errorf("the broker has had %d links, want a second one in place of the first", len(b.links))
+		}
+	})
+}
+
+// Messages that wait for the next poll cannot go back to a router that has crashed, and must not wait beside an idle worker.
+func TestPolling_MessagesOfALostRouterGoOn(t *testing.T) {
+	const n = 20
+	executeWithoutLedger(t, cell{path: path{routers: []string{"A", "B", "C", "D"}}, size: small}, func(r *run) {
+		poller := r.worker(site{router: r.routers[1]}, jobs, 1000, time.Hour, asQueue)
+		sendTo(r.readySender(r.near, jobs), n, 100, jobs)
+		r.awaitReceived(timeout, n, poller)
+		poller.finishJob()
+		poller.close()
+		r.sleep(tick)
+		r.unlocked(r.near.router.Crash)
+		r.sleep(propagation)
+		w := r.worker(r.far, jobs, 5, 0)
+		r.awaitReceived(propagation+sweepInterval, n-1, w)
+		if !slices.Equal(w.received, r.messages[1:]) {
+			r.Errorf("the worker has received %v", w.received)
 		}
 	})
 }

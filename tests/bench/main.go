@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -30,6 +31,7 @@ type options struct {
 	prefix    string
 	timeout   time.Duration
 	divide    int
+	procs     int
 
 	workloads                                      bool
 	round                                          time.Duration
@@ -53,6 +55,7 @@ func main() {
 	flag.StringVar(&o.prefix, "prefix", "", "what its other addresses begin with; for RabbitMQ 3, /queue/")
 	flag.DurationVar(&o.timeout, "timeout", 30*time.Minute, "give up after this long")
 	flag.IntVar(&o.divide, "divide", 1, "make everything smaller by this factor")
+	flag.IntVar(&o.procs, "procs", 0, "GOMAXPROCS of sluice and NATS, except in rows that name their own; 0 for all cores")
 	flag.BoolVar(&o.workloads, "workloads", true, "measure the realistic workloads, too")
 	flag.DurationVar(&o.round, "round", 500*time.Millisecond, "duration of one repeat of a realistic workload")
 	flag.StringVar(&o.baseline, "baseline", "", "second sluice `binary` to compare with, in all rows except those of -scale")
@@ -61,9 +64,12 @@ func main() {
 	flag.StringVar(&o.rabbitMQ, "rabbitmq", "", "rabbitmq-server `script` of RabbitMQ 4.2 to start for the realistic workloads;\nnot a wrapper that switches user")
 	flag.StringVar(&o.nats, "nats", "", "nats-server `program` to start for the realistic workloads")
 	flag.Parse()
-	if flag.NArg() > 0 || o.repeats < 1 || o.divide < 1 || o.round <= 0 {
+	if flag.NArg() > 0 || o.repeats < 1 || o.divide < 1 || o.round <= 0 || o.procs < 0 {
 		flag.Usage()
 		os.Exit(2)
+	}
+	if o.procs > 0 {
+		_ = os.Setenv("GOMAXPROCS", fmt.Sprint(o.procs)) // for the servers; this process has read it already
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
@@ -105,8 +111,8 @@ func run(ctx context.Context, out, progress io.Writer, o options) error {
 		return fmt.Errorf("%s version: %w", o.binary, err)
 	}
 	first, _, _ := strings.Cut(string(version), "\n")
-	fmt.Fprintf(out, "%s; %s; %d × %s, load %s; medians of %d\n\n", first, time.Now().Format("2006-01-02 15:04"),
-		runtime.NumCPU(), processor(), loadAverage(), o.repeats)
+	fmt.Fprintf(out, "%s; %s; %d × %s, GOMAXPROCS %s, load %s; medians of %d\n\n", first, time.Now().Format("2006-01-02 15:04"),
+		runtime.NumCPU(), processor(), cmp.Or(os.Getenv("GOMAXPROCS"), "unset"), loadAverage(), o.repeats)
 	if o.growth {
 		return b.runGrowth(ctx, out, o, only)
 	}

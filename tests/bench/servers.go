@@ -97,6 +97,9 @@ func (s *server) supports(w workload) bool {
 	if w.subscriptions != (subscriptions{}) && s.kind != sluiceServer {
 		return s.kind == natsServer && !w.selector
 	}
+	if w.procs > 0 {
+		return s.kind == sluiceServer || s.kind == natsServer
+	}
 	if w.workQueue {
 		return s.kind == sluiceServer && s.name != baselineName // a release may not have the setting
 	}
@@ -124,6 +127,7 @@ type deployment struct {
 	dir             string
 	topics          bool   // its configuration has a topic section, which only sluice knows
 	workQueue       bool   // likewise, a section for work queues
+	gomaxprocs      int    // 0 to inherit it
 	ingress, egress string // where senders and receivers connect
 	tls             *tls.Config
 	procs           []*proc
@@ -226,6 +230,9 @@ func (d *deployment) startNode(ctx context.Context, n node, args []string) error
 		return err
 	}
 	cmd := exec.CommandContext(ctx, d.program, slices.Concat(args, []string{"-c", file})...)
+	if d.gomaxprocs > 0 {
+		cmd.Env = append(os.Environ(), fmt.Sprint("GOMAXPROCS=", d.gomaxprocs))
+	}
 	if err := d.launch(cmd, accepting(n.addr())); err != nil {
 		return err
 	}

@@ -34,6 +34,7 @@ type workload struct {
 	addresses          int     // with more than one, senders use anonymous links
 	pairs              bool    // … unless each has an address of its own
 	workQueue          bool    // the addresses have that setting
+	procs              int     // GOMAXPROCS of the servers, if it differs from that of the run
 	size               int     // body bytes; 0 for a mix of 64 to 1,024
 	batch              int     // messages per write
 	rate               float64 // messages per second in total; 0 for full speed
@@ -49,6 +50,7 @@ func workloads(divide int) []workload {
 		{name: "8 pairs, batched", pairs: true, senders: 8, receivers: 8, addresses: 8, batch: 64},
 		{name: "fan-in from 1,000", senders: 1000, receivers: 4, rate: 10_000},
 		{name: "fan-out to 200", pattern: fanOut, receivers: 200, rate: 100},
+		{name: "one requester", pattern: requestReply},
 		{name: "64 requesters", pattern: requestReply, senders: 64},
 		{name: "TLS, 4 KiB", topology: singleTLS, size: 4 << 10, batch: 64},
 		{name: "two routers", topology: twoNodes, addresses: 100, receivers: 4, batch: 64},
@@ -69,6 +71,10 @@ func workloads(divide int) []workload {
 		{name: "WAN, sender", wan: longLink, size: 10 << 10, batch: 64},
 		{name: "WAN, two routers", wan: longLink, topology: twoNodes, size: 10 << 10, batch: 64},
 		{name: "WAN, edge uplink", wan: longLink, topology: edgeNode, size: 10 << 10, batch: 64},
+		{name: "16 Ps, one requester", procs: 16, pattern: requestReply},
+		{name: "16 Ps, 64 requesters", procs: 16, pattern: requestReply, senders: 64},
+		{name: "16 Ps, fan-in from 1,000", procs: 16, senders: 1000, receivers: 4, rate: 10_000},
+		{name: "16 Ps, 8 pairs, batched", procs: 16, pairs: true, senders: 8, receivers: 8, addresses: 8, batch: 64},
 		{name: "1,000 idle connections", pattern: idle, receivers: 1000},
 		{name: "1,000 idle TLS connections", pattern: idle, topology: singleTLS, receivers: 1000},
 		{name: "20,000 idle addresses", pattern: idle, receivers: 100, addresses: 20_000},
@@ -147,7 +153,7 @@ func (b *bench) measureWorkload(ctx context.Context, w workload, servers []serve
 		if !s.supports(w) {
 			continue
 		}
-		d := &deployment{server: s, topics: w.wildcard, workQueue: w.workQueue}
+		d := &deployment{server: s, topics: w.wildcard, workQueue: w.workQueue, gomaxprocs: w.procs}
 		defer d.stop()
 		results[i].err = d.start(ctx, b.dir, w.topology, w.wan)
 		loads[i] = newTraffic(ctx, w, d)

@@ -3,6 +3,7 @@ package driver
 import (
 	"os"
 	"runtime"
+	"runtime/metrics"
 	"syscall"
 	"time"
 	"unsafe"
@@ -16,17 +17,22 @@ import (
 //
 // While events are rare, the loop sleeps in the runtime's poller like any goroutine. That wakes a second thread for each
 // event, which costs more than to forward a message. So while they are frequent, it waits in the kernel directly and keeps
-// its P, but only briefly, and only as long as no other goroutine seems to need one.
+// its P, but only briefly, and only while another P is idle. That one serves the runtime's poller and the timers.
 type epoll struct {
-	fd      int
-	gate    syscall.RawConn // an epoll set that holds only fd, and that the runtime watches
-	gateFD  int
-	pollFn  func(uintptr) bool
-	events  [maxEvents]unix.EpollEvent
-	n       int           // of events
-	direct  bool          // the gate is shut
-	gap     time.Duration // moving average of the waits
-	yielded int64         // when other goroutines last had a chance, by clock.Now
+	fd     int
+	gate   syscall.RawConn // an epoll set that holds only fd, and that the runtime watches
+	gateFD int
+	pollFn func(uintptr) bool
+	events [maxEvents]unix.EpollEvent
+	n      int           // of events
+	direct bool          // the gate is shut
+	gap    time.Duration // moving average of the waits
+
+	// The load of the process at the last look.
+	samples  [3]metrics.Sample
+	lookedAt int64 // by clock.Now
+	procs    int   // a program or its container may change their number at any time
+	spare    bool  // one of them was idle
 }
 
 const (
@@ -36,10 +42,8 @@ const (
 	directGap = 700 * time.Microsecond
 	// directWait bounds a direct wait. The resolution of epoll_wait is 1 ms.
 	directWait = 2 * time.Millisecond
-	// slowYield is a time that yielding takes only if other goroutines have work.
-	slowYield = 300 * time.Microsecond
-	// yieldEvery is how long a loop keeps its P at most, besides one batch.
-	yieldEvery = 2 * time.Millisecond
+	// yieldEvery is how long a loop keeps its P without a look at the others, besides one batch or wait.
+	yieldEvery = time.Millisecond
 )
 
 func newEpoll() (*epoll, error) {
@@ -48,6 +52,9 @@ func newEpoll() (*epoll, error) {
 		return nil, err
 	}
 	e := &epoll{fd: fd, gap: directWait}
+	e.samples = [...]metrics.Sample{
+		{Name: "/sched/gomaxprocs:threads"}, {Name: "/sched/goroutines/running:goroutines"}, {Name: "/sched/goroutines/runnable:goroutines"},
+	}
 	e.pollFn = func(uintptr) bool { return e.poll(0) }
 	if e.gateFD, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err != nil {
 		_ = unix.Close(fd)
@@ -82,51 +89,47 @@ func (e *epoll) check() []unix.EpollEvent {
 	return e.events[:e.n]
 }
 
-// yield lets other goroutines run, if that is due, and notices if there were any.
+// yield looks at the other Ps, if that is due, and gives goroutines and timers a turn if none is idle.
 func (e *epoll) yield() {
 	now := clock.Now()
-	if time.Duration(now-e.yielded) <= yieldEvery {
+	if time.Duration(now-e.lookedAt) <= yieldEvery {
 		return
 	}
-	runtime.Gosched()
-	if e.yielded = clock.Now(); time.Duration(e.yielded-now) > slowYield {
-		e.share()
+	metrics.Read(e.samples[:])
+	procs, running, runnable := e.samples[0].Value.Uint64(), e.samples[1].Value.Uint64(), e.samples[2].Value.Uint64()
+	e.lookedAt, e.procs, e.spare = now, int(procs), running+runnable < procs
+	quickCalls.Store(procs > 1)
+	if !e.spare {
+		runtime.Gosched()
 	}
 }
-
-// share stops direct waits for the next few events.
-func (e *epoll) share() { e.gap = max(e.gap, 2*directGap) }
 
 // wait is check that waits for an event, after a pause. Shared says that the last ones have made other goroutines runnable.
 func (e *epoll) wait(pause time.Duration, shared bool) []unix.EpollEvent {
 	if shared {
-		e.share()
+		e.gap = max(e.gap, 2*directGap) // no direct waits for the next few events
 	}
 	e.yield()
-	direct := quickCalls && e.gap < directGap
+	direct := e.spare && e.gap < directGap
 	if direct {
+		if !e.direct {
+			runtime.Gosched() // this thread may have been the runtime's poller; yielding wakes a successor
+		}
 		e.setDirect(true)
 		if pause > timerSlack {
 			t := unix.NsecToTimespec(int64(pause - timerSlack))
 			_, _, _ = unix.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&t)), 0, 0)
 		}
 	}
-	now, slept := clock.Now(), false
+	now := clock.Now()
 	if !direct || !e.poll(directWait) {
 		e.setDirect(false)
 		_ = e.gate.Read(e.pollFn) // it is never closed, and has no deadline
-		slept = true
 	}
 	waited := time.Duration(clock.Now() - now)
-	if slept && waited > sleepCost {
-		e.yielded = now + int64(waited)
-	}
 	e.gap += (min(waited, 2*directWait) - e.gap) / 8
 	return e.events[:e.n]
 }
-
-// sleepCost is a time that a poll takes only if it has slept.
-const sleepCost = 20 * time.Microsecond
 
 // timerSlack is how much longer than asked for a thread sleeps, by the kernel's default.
 const timerSlack = 50 * time.Microsecond

@@ -36,8 +36,10 @@ type batch struct {
 }
 
 const (
-	// batchTime is how long an executor works on a batch before it leaves the rest to another goroutine.
+	// batchTime is the longest that an executor works on a batch before it leaves the rest to another goroutine.
 	batchTime = time.Millisecond
+	// minShare is the least work that is worth waking another thread.
+	minShare = 100 * time.Microsecond
 	// stuckAfter is the watchdog's period.
 	stuckAfter = 100 * time.Millisecond
 )
@@ -46,9 +48,14 @@ const (
 // replaced meanwhile.
 func (x *executor) work(runner uint64, r *round) bool {
 	r.executor = x
-	end := r.now + int64(batchTime)
+	began := r.now
 	x.mu.Lock()
-	for !x.batch.done() && r.now < end {
+	for x.batch.left() > 0 {
+		if reads, kicks := x.batch.shares(time.Duration(r.now-began), r.load); reads > 0 {
+			x.batch.handOver(reads, kicks)
+			r.shared = true
+			break
+		}
 		d, o := x.batch.take()
 		r.queued = x.batch.read < len(x.batch.reads)
 		x.steps++
@@ -63,10 +70,6 @@ func (x *executor) work(runner uint64, r *round) bool {
 		}
 		x.stepping = false
 		x.batch.add(r)
-	}
-	if !x.batch.done() {
-		x.batch.handOver()
-		r.shared = true
 	}
 	x.batch.next()
 	x.mu.Unlock()
@@ -105,7 +108,35 @@ func (x *executor) watch() {
 	}
 }
 
-func (b *batch) done() bool { return b.read == len(b.reads) && b.kick == len(b.kicks) }
+// left is the number of steps that have not been taken.
+func (b *batch) left() int { return len(b.reads) - b.read + len(b.kicks) - b.kick }
+
+// A load is what an event loop knows when it begins a batch. Other executors have the zero value.
+type load struct {
+	helpers   int  // the other Ps
+	saturated bool // the loop has had next to no idle time for a while
+}
+
+// shares decides whether the rest of a batch that has taken so long is handed over. It returns how many reads and how many
+// kicks one goroutine gets then, or else zeros.
+func (b *batch) shares(took time.Duration, l load) (reads, kicks int) {
+	taken, worth := b.read+b.kick, batchTime/2
+	if l.saturated {
+		worth = minShare
+	}
+	switch {
+	case l.helpers < 2: // a single one would be no faster than the loop
+	case len(b.reads) >= maxEvents: // more events wait, so the loop only polls
+		return readGroup, math.MaxInt
+	case took >= minShare && b.left() > taken && took*time.Duration(b.left()) >= worth*time.Duration(taken):
+		n := max(taken, b.left()/l.helpers)
+		return min(n, readGroup), n
+	}
+	if took >= batchTime {
+		return readGroup, math.MaxInt
+	}
+	return 0, 0
+}
 
 // take returns the next Driver to read from or, after the last one, the next connection to kick.
 func (b *batch) take() (*Driver, transport.Owner) {
@@ -134,24 +165,25 @@ func (b *batch) add(w *round) {
 // recentKicks is how far add looks for a duplicate. One that it misses finds nothing to do.
 const recentKicks = 8
 
-// handOver leaves the rest to other goroutines: one for the writes, and one for each group of reads.
-func (b *batch) handOver() {
-	if b.kick < len(b.kicks) {
-		rest := worklist{owners: slices.Clone(b.kicks[b.kick:])}
+// handOver leaves the rest to other goroutines, in groups of these sizes.
+func (b *batch) handOver(reads, kicks int) {
+	for group := range slices.Chunk(b.kicks[b.kick:], kicks) {
+		rest := worklist{owners: slices.Clone(group)}
 		go rest.drain()
 	}
-	for group := range slices.Chunk(b.reads[b.read:], readGroup) {
+	for group := range slices.Chunk(b.reads[b.read:], reads) {
 		x := &executor{batch: batch{reads: slices.Clone(group)}}
 		x.resume = x.once
 		go x.once(0)
 	}
 }
 
-// readGroup is how many reads of a batch are worth a goroutine.
+// readGroup is the most reads that one goroutine gets.
 const readGroup = 32
 
 // once does a batch that a loop has handed over.
 func (x *executor) once(runner uint64) {
+	growStack(0)
 	r := round{worklist: worklist{impatient: true}, now: clock.Now(), spreadUntil: math.MaxInt64}
 	if x.work(runner, &r) {
 		r.again = x.batch.reads

@@ -1,8 +1,6 @@
 package driver
 
 import (
-	"runtime"
-
 	"golang.org/x/sys/unix"
 
 	"sluice/amqp/clock"
@@ -13,7 +11,8 @@ import (
 // a write, and no read finds nothing.
 //
 // It does only what is small and needs no waiting. A connection that is busy, slow or has to wait gets a goroutine for as
-// long as that lasts, and so does the rest of a long batch; that is how the other cores come into use.
+// long as that lasts, and so does the rest of a long batch; that is how the other cores come into use. So one loop
+// serves the process, and light load wakes no further thread.
 type loop struct {
 	executor
 
@@ -21,41 +20,25 @@ type loop struct {
 	epoll     *epoll
 	moderator moderator
 
-	mu      lock.Mutex[loop] // guards sockets
+	mu      lock.Mutex[loop] // guards sockets, and the start
 	sockets map[int32]*polled
 }
 
-// A loopSet has one loop for every two Ps. Like the runtime's poller they start when they are first needed, and never end.
-type loopSet struct {
-	mu   lock.Mutex[loopSet] // guards the fields below
-	all  []*loop
-	last int // has got the last socket
-}
+// eventLoop starts when it is first needed and never ends, like the runtime's poller.
+var eventLoop loop
 
-var loops loopSet
-
-// nextLoop returns the loop for a new socket, or nil if none can be started.
-func nextLoop() *loop {
-	loops.mu.Lock()
-	defer loops.mu.Unlock()
-	if len(loops.all) < max(runtime.GOMAXPROCS(0)/2, 1) {
-		if e, err := newEpoll(); err == nil {
-			l := &loop{epoll: e, sockets: map[int32]*polled{}}
-			loops.all = append(loops.all, l)
-			l.resume = l.run
-			go l.run(0)
-			return l
-		}
-	}
-	if len(loops.all) == 0 {
-		return nil
-	}
-	loops.last = (loops.last + 1) % len(loops.all)
-	return loops.all[loops.last]
-}
-
+// add returns false if the loop cannot be started, or cannot watch p.
 func (l *loop) add(p *polled) bool {
 	l.mu.Lock()
+	if l.epoll == nil {
+		e, err := newEpoll()
+		if err != nil {
+			l.mu.Unlock()
+			return false
+		}
+		l.epoll, l.sockets, l.resume = e, map[int32]*polled{}, l.run
+		go l.run(0)
+	}
 	l.sockets[int32(p.fd)] = p
 	l.mu.Unlock()
 	if l.epoll.add(p.fd) != nil {
@@ -81,6 +64,7 @@ func (l *loop) run(runner uint64) {
 	for {
 		began := clock.Now()
 		r.now, r.reads, r.bytes, r.spreadUntil = began, 0, 0, l.moderator.spreadUntil
+		r.load = load{helpers: l.epoll.procs - 1, saturated: began < l.moderator.saturatedUntil}
 		if !l.work(runner, &r) {
 			return
 		}

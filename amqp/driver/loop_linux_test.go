@@ -27,7 +27,7 @@ import (
 const patience = time.Minute
 
 // socketPair returns a socket of Poll and its peer.
-func socketPair(t *testing.T) (here *polled, there *net.TCPConn) {
+func socketPair(t testing.TB) (here *polled, there *net.TCPConn) {
 	t.Helper()
 	l := must(net.Listen("tcp", "127.0.0.1:0"))
 	defer func() { _ = l.Close() }()
@@ -37,7 +37,7 @@ func socketPair(t *testing.T) (here *polled, there *net.TCPConn) {
 	return here, there
 }
 
-func eventually(t *testing.T, what string, f func() bool) {
+func eventually(t testing.TB, what string, f func() bool) {
 	t.Helper()
 	for end := time.Now().Add(patience); !f(); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
@@ -58,7 +58,7 @@ type served struct {
 
 var heartbeat = []byte{0, 0, 0, 8, 2, 0, 0, 0}
 
-func serve(t *testing.T, secure bool, cfg transport.Config, h transport.Handler) *served {
+func serve(t testing.TB, secure bool, cfg transport.Config, h transport.Handler) *served {
 	t.Helper()
 	s := &served{ended: make(chan error, 1)}
 	s.socket, s.tcp = socketPair(t)
@@ -88,7 +88,7 @@ func serve(t *testing.T, secure bool, cfg transport.Config, h transport.Handler)
 func (s *served) send(b []byte) { s.sent += uint64(must(s.peer.Write(b))) }
 
 // settle waits until all that was sent has been handled, and the Driver is parked.
-func (s *served) settle(t *testing.T) {
+func (s *served) settle(t testing.TB) {
 	t.Helper()
 	eventually(t, "the Driver handles its input and parks", func() bool {
 		s.socket.mu.Lock()
@@ -97,7 +97,7 @@ func (s *served) settle(t *testing.T) {
 	})
 }
 
-func (s *served) result(t *testing.T) error {
+func (s *served) result(t testing.TB) error {
 	t.Helper()
 	select {
 	case err := <-s.ended:
@@ -124,7 +124,7 @@ func TestLoop_IdleConnectionHasNoGoroutineOrBuffer(t *testing.T) {
 			s.settle(t)
 			eventually(t, "the buffers are released", func() bool { return s.holder.Held() < minRead })
 		}
-		eventually(t, "the goroutines end", func() bool { return runtime.NumGoroutine() < before+connections/2+runtime.GOMAXPROCS(0)/2 })
+		eventually(t, "the goroutines end", func() bool { return runtime.NumGoroutine() < before+connections/2 })
 	})
 }
 
@@ -180,7 +180,7 @@ func TestLoop_ParkedConnectionEnds(t *testing.T) {
 // A handler that blocks holds up neither the sockets of its batch nor later ones.
 func TestLoop_StuckStepIsLeftBehind(t *testing.T) {
 	var others []*served
-	for range 2 * runtime.GOMAXPROCS(0) { // some are on the same loop
+	for range 4 {
 		others = append(others, serve(t, false, transport.Config{}, openOnly{}))
 	}
 	h := &blocking{proceed: make(chan struct{})}
@@ -209,7 +209,7 @@ func TestLoop_StuckStepInAHandedOverBatch(t *testing.T) {
 		s.send(frame)
 	}
 	b.reads = []*Driver{stuck.Driver, other.Driver}
-	b.handOver()
+	b.handOver(readGroup, 1)
 	eventually(t, "the handler is called", h.entered.Load)
 	other.settle(t)
 }

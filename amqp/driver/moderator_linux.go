@@ -4,7 +4,8 @@ import "time"
 
 // A moderator watches the load of an event loop, and decides two things when that is high.
 //
-// Large reads go to goroutines, and so to other cores, if further reads wait behind them.
+// Large reads go to goroutines, and so to other cores, if further reads wait behind them. If the load lasts, so do parts
+// of short batches (batch.shares).
 //
 // And the loop may pause between polls, as a network card moderates its interrupts. A peer that sends at full speed, one
 // message at a time, otherwise costs a read and a write for every few messages. But a peer that waits for answers is only slowed
@@ -17,6 +18,9 @@ type moderator struct {
 	left        int   // periods until pauses are tried again, or compared again
 	backoff     int   // what left was set to after the last trial that failed
 	spreadUntil int64 // large reads go to goroutines until then, by clock.Now
+
+	full           int // periods in a row with next to no idle time
+	saturatedUntil int64
 }
 
 // A usage is what a loop has done in some time.
@@ -41,6 +45,8 @@ const (
 	pausedPeriods = 32
 	// maxBackoff bounds the periods between two trials.
 	maxBackoff = 256
+	// fullPeriods tell saturation from a burst, or from a thread that has been preempted.
+	fullPeriods = 5
 	// spreadTime is how long large reads go to goroutines after a period in which the loop was saturated.
 	spreadTime = 25 * loadPeriod
 )
@@ -65,6 +71,11 @@ func (m *moderator) endPeriod(now int64) {
 	m.began, m.period = now, usage{}
 	if last.busy > last.length*3/4 {
 		m.spreadUntil = now + int64(spreadTime)
+	}
+	if m.full++; last.busy < last.length*7/8 {
+		m.full = 0
+	} else if m.full >= fullPeriods {
+		m.saturatedUntil = m.spreadUntil
 	}
 	m.left--
 	switch {

@@ -61,3 +61,20 @@ func TestRound_KeepsOneBusyConnection(t *testing.T) {
 		t.Error("a read is handed over although none waits behind it")
 	}
 }
+
+func TestModerator_TellsSaturationFromBursts(t *testing.T) {
+	var m moderator
+	now := int64(0)
+	for i, c := range []struct {
+		busy, length time.Duration // µs in each ms; ms
+		want         bool
+	}{{800, 200, false}, {1000, 12, false}, {500, 8, false}, {1000, 12, false}, {950, 16, true}, {500, 50, true}, {800, 100, false}} {
+		for range c.length {
+			m.count(now, now+int64(c.busy*time.Microsecond), 1, 4*smallBatch)
+			now += int64(time.Millisecond)
+		}
+		if got := now < m.saturatedUntil; got != c.want {
+			t.Errorf("after step %d, saturated is %t", i, got)
+		}
+	}
+}

@@ -31,7 +31,7 @@ func Poll(c net.Conn) net.Conn {
 	if raw.Control(func(fd uintptr) { p.fd, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) }) != nil || err != nil {
 		return c
 	}
-	if p.loop = nextLoop(); p.loop == nil || !p.loop.add(p) {
+	if !eventLoop.add(p) {
 		_ = unix.Close(p.fd)
 		return c
 	}
@@ -43,7 +43,6 @@ func Poll(c net.Conn) net.Conn {
 // a Driver can park at it, and is then called by the loop.
 type polled struct {
 	fd            int
-	loop          *loop
 	local, remote net.Addr
 
 	mu      lock.Mutex[polled] // guards the fields below
@@ -159,7 +158,7 @@ func (p *polled) attempt(dir *direction, f func(fd uintptr) bool) (err error) {
 func (p *polled) release() {
 	if p.users--; p.users == 0 && p.closed {
 		p.mu.Unlock()
-		p.loop.remove(p)
+		eventLoop.remove(p)
 		_ = unix.Close(p.fd)
 		p.mu.Lock()
 	}

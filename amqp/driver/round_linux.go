@@ -24,8 +24,9 @@ const (
 type round struct {
 	worklist
 	executor     *executor
-	now          int64   // when the last step ended, by clock.Now
-	spreadUntil  int64   // until then large reads go to goroutines if other reads wait behind them
+	now          int64 // when the last step ended, by clock.Now
+	spreadUntil  int64 // until then large reads go to goroutines if other reads wait behind them
+	load         load
 	queued       bool    // other reads do wait
 	busiest      *Driver // had the last large read that was not handed over
 	reads, bytes int

@@ -1,7 +1,7 @@
 package driver
 
 import (
-	"runtime"
+	"sync/atomic"
 	"syscall"
 	"unsafe"
 )
@@ -9,8 +9,8 @@ import (
 // maxQuickReads is how many reads in a row may find data before the reader counts as busy.
 const maxQuickReads = 8
 
-// With a single P, only preemption lets the poller run beside a long task.
-var quickCalls = runtime.GOMAXPROCS(0) > 1
+// quickCalls says that there are several Ps. With a single one, only preemption lets the poller run beside a long task.
+var quickCalls atomic.Bool
 
 // transfer reads or writes a non-blocking socket.
 //
@@ -18,7 +18,7 @@ var quickCalls = runtime.GOMAXPROCS(0) > 1
 // process was idle, which costs more than forwarding a message. But that thread preempts goroutines
 // and polls the network while all are busy, so large or sustained transfers must not be quick.
 func transfer(trap, fd uintptr, b []byte, quick bool) (int, syscall.Errno) {
-	if quick && quickCalls {
+	if quick && quickCalls.Load() {
 		n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
 		return int(n), errno
 	}

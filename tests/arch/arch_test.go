@@ -263,7 +263,7 @@ func TestPackageComments(t *testing.T) {
 var goroutines = map[string]string{
 	"amqp/driver/ahead.go find go":                                    "reads the socket of a connection while its reader finds out a step of SASL; waited for by Run",
 	"amqp/driver/driver.go Serve AfterFunc":                           "the timer of a connection: heartbeats, time-outs, deadlines; stopped by Run",
-	"amqp/driver/loop_linux.go nextLoop go":                           "an event loop; like the runtime's poller it belongs to the process",
+	"amqp/driver/loop_linux.go add go":                                "the event loop; like the runtime's poller it belongs to the process",
 	"amqp/driver/executor_linux.go watch go":                          "takes the place of an event loop that is stuck, which ends after its step",
 	"amqp/driver/executor_linux.go guard AfterFunc":                   "the watchdog of an event loop; stops when that is idle",
 	"amqp/driver/executor_linux.go handOver go":                       "the rest of a long batch; ends after it",

@@ -1,8 +1,8 @@
 """Stores each receipt and dead letter once, in books.db. Usage: books.py URL..."""
 import itertools
+import logging
 import sqlite3
 import sys
-import time
 
 from proton import Event, SSLDomain
 from proton.handlers import MessagingHandler
@@ -18,10 +18,14 @@ tls.set_credentials("books/client.pem", "books/client.key", None)
 
 class Books(MessagingHandler):
     def on_start(self, event: Event) -> None:
-        connection = event.container.connect(url, ssl_domain=tls, allowed_mechs="EXTERNAL", reconnect=False, heartbeat=30)
+        self.urls = itertools.cycle(sys.argv[1:])
+        self.on_timer_task(event)
+
+    def on_timer_task(self, event: Event) -> None:
+        connection = container.connect(next(self.urls), ssl_domain=tls, allowed_mechs="EXTERNAL", reconnect=False, heartbeat=30)
         for shop in "north", "south":
-            event.container.create_receiver(connection, f"receipts/{shop}")
-            event.container.create_receiver(connection, f"failed/{shop}")
+            container.create_receiver(connection, f"receipts/{shop}")
+            container.create_receiver(connection, f"failed/{shop}")
 
     def on_message(self, event: Event) -> None:
         address, receipt = event.link.source.address, event.message  # the address proves which shop has sent it
@@ -36,9 +40,9 @@ class Books(MessagingHandler):
             self.release(event.delivery)  # the shop's router tries it again
 
     def on_transport_closed(self, event: Event) -> None:
-        event.container.stop()
+        container.schedule(1, self)  # connects to the next router
 
 
-for url in itertools.cycle(sys.argv[1:]):
-    Container(Books(auto_accept=False, peer_close_is_error=True)).run()  # until the connection ends
-    time.sleep(1)
+logging.basicConfig()  # shows Proton's errors
+container = Container(Books(auto_accept=False, peer_close_is_error=True))
+container.run()

@@ -1,7 +1,7 @@
 """Sends each file of a directory, and deletes it once it is accepted. Usage: outbox.py DIRECTORY ADDRESS URL..."""
 import itertools
+import logging
 import sys
-import time
 from pathlib import Path
 
 from proton import Delivery, Event, Message
@@ -13,18 +13,21 @@ directory, address, *urls = sys.argv[1:]
 
 class Outbox(MessagingHandler):
     def on_start(self, event: Event) -> None:
-        self.container = event.container
-        connection = self.container.connect(url, reconnect=False, heartbeat=30)
-        self.sender = self.container.create_sender(connection, address)
-        self.in_flight: set[Path] = set()  # empty for each connection, so what had no outcome is resent
+        self.urls = itertools.cycle(urls)
+        self.connected = False
         self.on_timer_task(event)
 
     def on_timer_task(self, event: Event) -> None:
+        if not self.connected:
+            connection = container.connect(next(self.urls), reconnect=False, heartbeat=30)
+            self.sender = container.create_sender(connection, address)
+            self.in_flight: set[Path] = set()  # empty for each connection, so what had no outcome is resent
+            self.connected = True
         for file in sorted(set(Path(directory).glob("*.msg")) - self.in_flight):
             if self.sender.credit > 0:
                 self.sender.send(Message(id=file.name, body=file.read_text("utf-8"), durable=True)).file = file
                 self.in_flight.add(file)
-        self.container.schedule(1, self)
+        container.schedule(1, self)
 
     def on_settled(self, event: Event) -> None:
         if event.delivery.remote_state == Delivery.ACCEPTED:
@@ -32,9 +35,9 @@ class Outbox(MessagingHandler):
         self.in_flight.discard(event.delivery.file)
 
     def on_transport_closed(self, event: Event) -> None:
-        self.container.stop()
+        self.connected = False
 
 
-for url in itertools.cycle(urls):
-    Container(Outbox(peer_close_is_error=True)).run()  # until the connection ends
-    time.sleep(1)
+logging.basicConfig()  # shows Proton's errors
+container = Container(Outbox(peer_close_is_error=True))
+container.run()

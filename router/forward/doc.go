@@ -71,4 +71,11 @@
 //
 // An Address is guarded by its own lock. Package links has the order of all locks, and
 // the words that are not those of the specification.
+//
+// # Limits in a mesh
+//
+// The first 1,152 KiB of a multicast are collected before any is forwarded. An edge router slows a multicast address a
+// little below its high mark. A router that takes a burst back pauses the address, so that newer messages do not
+// overtake it, for at most 50 ms and two round trips. After large messages, credit takes about 0.1 s to adapt to small
+// ones. A router that has used half its memory quota may begin about one large message a second.
 package forward

@@ -13,4 +13,6 @@
 // There is a link for each pair of an auto-link and a connection to a container that it
 // means. Each has a session of its own, because some brokers refuse a link by ending its
 // session, and pauses of its own, so that a queue that is not there harms no other.
+//
+// An edge router with more than about 25,000 auto-links makes JMS publishers wait for a receiver on every address.
 package autolinks

@@ -12,4 +12,7 @@
 // routing messages that wait are bounded by the credit of the control links.
 //
 // Run takes the locks of connections and addresses while it holds none.
+//
+// Address lists of up to 16 MiB each are received within the greater of 18 MiB and 15% of the memory limit. A router's
+// addresses are unknown until its list fits.
 package network

@@ -9,4 +9,6 @@
 //
 // A planned restart is no partition. The router elects nobody until it has rejoined, and those that it has cut off from
 // each other wait for RestartGrace.
+//
+// After a stall, other routers go before a local standby that has stalled itself.
 package election

@@ -15,4 +15,7 @@
 // A link on a link route gets its credit from a broker. What it leaves holds back later routed links (routed.go).
 //
 // The router also keeps some messages of departed clients to try them again. Those end when it stops (orphans.go).
+//
+// A limited link starts with one credit, and then gets up to 16 at a time. Memory is scarce when half of it is in use,
+// or when an edge router's interior router is short of it.
 package leftover

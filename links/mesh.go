@@ -31,9 +31,11 @@ func (d *Delivery) Strip(n int, credit, settled bool) {
 
 // TakeOver makes this the first router of a single message that was sent here by name and cannot go back, so that it may
 // go on to any other.
-func (d *Delivery) TakeOver() {
+func (d *Delivery) TakeOver(to string, phase byte) {
 	d.Origin, d.Here, d.onCredit, d.returned = 0, false, false, true
-	d.notes.hasFrom, d.notes.passed, d.notes.hops, d.notes.kept = false, span{}, 0, false
+	forked := d.notes.forked
+	d.reenter(to, phase)
+	d.notes.forked = forked
 }
 
 // OnCredit tells whether this router has given credit for the message.

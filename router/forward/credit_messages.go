@@ -128,9 +128,7 @@ func (c *remoteCredit) returnOverdue(q *queue, now int64) {
 			// A stream that waits only for room would be asked for again at once.
 			return overdue(d) && (!d.Streamed() || c.dests.credit == 0)
 		})
-		c.host.dropIf(q, causeOrphaned, func(d *links.Delivery) bool {
-			return d.Settled() && d.Complete() && !d.Ordered && d.Audience == nil && d.Round() == links.RoundNone
-		})
+		c.host.dropIf(q, causeOrphaned, isOrphan)
 		return
 	}
 	// The rest of a burst, from when no other router had receivers.

@@ -107,7 +107,7 @@ func (a *Address) drop(e entry, why cause, by *transport.Conn) {
 	}
 	if why == causeOrphaned {
 		eachMessage(e.d, by, func(d *links.Delivery) {
-			d.TakeOver()
+			d.TakeOver(knownName(a.Key), a.phase())
 			a.again(d, by)
 		})
 		return

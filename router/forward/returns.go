@@ -54,6 +54,11 @@ func (a *Address) returnsFurther(p links.Provenance, from *source) bool {
 	return p.Here && a.dests.elsewhereToo() || from != nil && from.Shared
 }
 
+// isOrphan reports whether a message that was sent here by name cannot go back, and could go on.
+func isOrphan(d *links.Delivery) bool {
+	return d.Settled() && d.Complete() && !d.Ordered && d.Audience == nil
+}
+
 // again has d, which comes back, wait for another destination.
 func (a *Address) again(d *links.Delivery, by *transport.Conn) {
 	a.mu.Lock()

@@ -59,9 +59,9 @@ func (r *Router) assemble(o Options) error {
 	released := releaseWarner(r.log, r.Ready)
 	failed := &failedjobs.Handler{
 		Table: shared.Table, Treatment: r.rules.Of, Ready: r.Ready,
-		IsTenant: func(vhost string) bool { // by its own name, and not by an alias
+		IsTenant: func(vhost string, multiTenant bool) bool { // by its own name, and not by an alias
 			rules := r.vhosts.PolicyKeeper().Rules()
-			return rules.IsTenant(vhost) && rules.Decide(policy.Caller{Vhost: vhost}).Vhost == vhost
+			return (multiTenant || rules.IsTenant(vhost)) && rules.Decide(policy.Caller{Vhost: vhost}).Vhost == vhost
 		},
 		Log: core.Sample(o.Logs.Throttle(logging.RouterCore, "job given up")),
 	}

@@ -231,3 +231,42 @@ func TestDeadLetters_StayInTheirTenant(t *testing.T) {
 		})
 	}
 }
+
+func TestDeadLetters_APrefixIsNoTenant(t *testing.T) {
+	p := path{routers: []string{"A"}, configure: func(o *bubble.Options) {
+		o.Addresses = []config.Address{
+			{Prefix: "q", WorkQueue: true}, {Prefix: "q/pay", WorkQueue: true, DeadLetterAddress: dead}, {Prefix: dead, WorkQueue: true},
+		}
+		o.Configure = func(c *config.Config) {
+			tenants := c.Listeners[0]
+			tenants.Port, tenants.MultiTenant = "tenants", true
+			c.Listeners = append(c.Listeners, tenants)
+		}
+	}}
+	f := fixture{addressKind: addressKind{target: "q/pay", source: "q/pay"}}
+	f.execute(t, cell{path: p, size: small}, func(f *fixture) {
+		reader := f.deadLetterReader(f.near, "q/pay rejected 1")
+		f.failingWorker(f.near, 10, messaging.Rejected(nil), everyJob)
+		f.wantReceived(reader, f.send(f.newSender(), 1, 100, traits{}))
+	})
+}
+
+// Jobs that a worker hands back after their first router has crashed go to other routers, and do not end unseen.
+func TestDeadLetters_OfALostRouter(t *testing.T) {
+	const n = 10
+	p := path{routers: []string{"A", "B", "C"}, configure: func(o *bubble.Options) {
+		o.Addresses = []config.Address{{Prefix: "q", WorkQueue: true, DeadLetterAddress: dead}, {Prefix: dead, WorkQueue: true}}
+	}}
+	executeWithoutLedger(t, cell{path: p, size: small, presettled: true}, func(r *run) {
+		middle := site{router: r.routers[1]}
+		r.worker(middle, "q", 0, 0)
+		holder := r.worker(middle, "q", n, time.Hour)
+		sendTo(r.readySender(r.near, "q"), n, 100, "q")
+		r.awaitReceived(timeout, n, holder)
+		r.unlocked(r.near.router.Crash)
+		r.sleep(timeout)
+		holder.close()
+		r.worker(r.far, "q", n, 0).decide = func() messaging.DeliveryState { return messaging.Rejected(nil) }
+		r.awaitReceived(timeout, n, r.worker(r.far, dead, n, 0))
+	})
+}

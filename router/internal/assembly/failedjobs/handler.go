@@ -18,7 +18,7 @@ import (
 type Handler struct {
 	Table     *table.Table
 	Treatment func(address.Address) forward.Treatment
-	IsTenant  func(vhost string) bool
+	IsTenant  func(vhost string, multiTenant bool) bool
 	Ready     func() bool
 	Log       zerolog.Logger // throttled
 
@@ -29,39 +29,31 @@ type Handler struct {
 // The address is nil unless it is a work queue or a waypoint.
 func (h *Handler) Target(queue, setting string, sender *transport.Conn) (to *forward.Address, tenant string) {
 	tenant = h.tenantOf(queue, setting, sender)
-	name, rule, ok := h.resolve(setting, tenant)
+	name, ok := deadletter.Target(setting, tenant)
 	if !ok || name.Text == queue {
+		return nil, ""
+	}
+	rule := h.Treatment(name)
+	if rule.Distribution > forward.Closest || !rule.WorkQueue && rule.Ingress == rule.Egress {
 		return nil, ""
 	}
 	return h.Table.Acquire(name.WithPhase(address.PhaseDefault + rule.Ingress)), tenant
 }
 
-// resolve reports false unless dead letters would wait at the address that the setting means for a tenant.
-func (h *Handler) resolve(setting, tenant string) (name address.Address, rule forward.Treatment, ok bool) {
-	if name, ok = deadletter.Target(setting, tenant); ok {
-		rule = h.Treatment(name)
-	}
-	return name, rule, rule.Distribution <= forward.Closest && (rule.WorkQueue || rule.Ingress != rule.Egress)
-}
-
-// tenantOf returns the prefix of the tenant that a queue belongs to. A multiTenant listener can make a tenant of any
-// name, so there one counts that has a dead-letter address of its own.
+// tenantOf returns the prefix of the tenant that a queue belongs to. As in the check of a configuration, a section that
+// begins with a wildcard is for the tenants of a multiTenant listener.
 func (h *Handler) tenantOf(queue, setting string, sender *transport.Conn) string {
 	if c, ok := sender.Handler().(*tap.Peer); ok && c.Tenant != "" && strings.HasPrefix(queue, string(c.Tenant)) {
 		return string(c.Tenant)
 	}
-	vhost, _, found := strings.Cut(queue, "/")
+	vhost, rest, found := strings.Cut(queue, "/")
 	if !found {
 		return ""
 	}
-	tenant := queue[:len(vhost)+1]
-	if h.IsTenant(vhost) {
-		return tenant
-	}
-	if h.MultiTenant.Load() {
-		if _, rule, ok := h.resolve(setting, tenant); ok && rule.DeadLetter != setting {
-			return tenant
-		}
+	multiTenant := h.MultiTenant.Load()
+	forAll := multiTenant && h.Treatment(address.Parse(address.AnyToken+"/"+rest, address.Identity{})).DeadLetter == setting
+	if forAll || h.IsTenant(vhost, multiTenant) {
+		return vhost + "/"
 	}
 	return ""
 }

@@ -178,12 +178,16 @@ const (
 	unrestrained restraint = iota
 	slowed
 	beyondMark
-	rejecting // half of the allowance is spent
+	rejecting   // half of the allowance is spent
+	workersOnly // all of it is
 	stopped
 )
 
 // allowanceDivisor gives a user's allowance from the memory limit. A tenant has twice as much.
 const allowanceDivisor = 32
+
+// workersFactor is how many times that a user may spend on connections that hold a message.
+const workersFactor = 3
 
 func (a Account) restraint(r *links.Receiver) restraint {
 	if !a.ownsJobs(r) {
@@ -201,14 +205,17 @@ func (a Account) restraint(r *links.Receiver) restraint {
 	}
 	allowance := cmp.Or(memory.Limit(), 2*defaultMemory) / allowanceDivisor
 	user, tenant := c.sums[a.within(userJobs, "")], c.sums[a.within(tenantJobs, "")]
+	spent := func(bytes int64) bool { return user.exceeds(bytes) || tenant.exceeds(2*bytes) }
 	switch gate := c.gate(a, target, memory); {
 	case gate == links.GateOpen:
 		return unrestrained
 	case gate == links.GateLimited:
 		return slowed
-	case user.exceeds(allowance), tenant.exceeds(2 * allowance):
+	case spent(workersFactor * allowance), spent(allowance) && nearlyFull(memory):
 		return stopped
-	case user.exceeds(allowance / 2), tenant.exceeds(allowance):
+	case spent(allowance):
+		return workersOnly
+	case spent(allowance / 2):
 		return rejecting
 	}
 	return beyondMark

@@ -30,7 +30,8 @@ func (s *Sender) Admitted() bool { return s.admitted }
 func (s *Sender) Gate(r *links.Receiver, user Account, gate links.Gate, backlog bool) links.Gate {
 	s.restraint = user.restraint(r)
 	switch {
-	case gate == links.GateFull, s.restraint == stopped && !mayFinishWork(r.Conn()),
+	case gate == links.GateFull, s.restraint == stopped,
+		s.restraint == workersOnly && !holdsMessage(r.Conn()),
 		s.restraint >= beyondMark && (backlog || r.Jobs() > 0),
 		s.restraint >= slowed && r.Undelivered() > 0:
 		if !s.retry.Running() {
@@ -46,10 +47,10 @@ func (s *Sender) Gate(r *links.Receiver, user Account, gate links.Gate, backlog 
 	return gate
 }
 
-// mayFinishWork reports whether the client holds an unsettled message, and memory is left for what it has to send first.
-func mayFinishWork(c *transport.Conn) (holds bool) {
+// holdsMessage reports whether the client has an unsettled message. It may have to send before it can finish that.
+func holdsMessage(c *transport.Conn) (holds bool) {
 	c.Sessions(func(s *transport.Session) { holds = holds || s.OldestSent() != nil })
-	return holds && !nearlyFull(c.Holder().Pool())
+	return holds
 }
 
 // Rejects reports whether a job of an anonymous link must not wait. It may always wait behind those of the same link.

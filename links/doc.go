@@ -198,7 +198,7 @@
 //	├─ logging.Throttle.mu, logging.recent.mu, logging.sink.mu
 //	├─ buffers.waiters.mu, buffers.windowPool.mu
 //	├─ tracing.Exporter.mu, links.Observation.mu, links.ledgerShard.mu
-//	└─ driver.loopSet.mu, driver.polled.mu, driver.loop.mu, driver.executor.mu
+//	└─ driver.polled.mu, driver.loop.mu, driver.executor.mu
 //
 // The last four lines are for logging, counting, ending a trace and using a socket. Nothing else is
 // locked under or above websocket.Conn.mu.

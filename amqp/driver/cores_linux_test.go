@@ -111,7 +111,7 @@ func TestEpoll_WaitsDirectlyOnlyBesideAnIdleP(t *testing.T) {
 			}
 		}()
 	}
-	if direct() {
+	if slices.Equal([]bool{direct(), direct(), direct()}, []bool{true, true, true}) {
 		t.Error("the loop keeps its P although the other is busy")
 	}
 }

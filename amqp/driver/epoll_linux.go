@@ -95,7 +95,7 @@ func (e *epoll) yield() {
 	if time.Duration(now-e.lookedAt) <= yieldEvery {
 		return
 	}
-	metrics.Read(e.samples[:])
+	metrics.Read(e.samples[:]) // others hold its lock only to copy counters
 	procs, running, runnable := e.samples[0].Value.Uint64(), e.samples[1].Value.Uint64(), e.samples[2].Value.Uint64()
 	e.lookedAt, e.procs, e.spare = now, int(procs), running+runnable < procs
 	quickCalls.Store(procs > 1)

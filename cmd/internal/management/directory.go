@@ -79,7 +79,7 @@ func (d *Directory) look(ctx context.Context) error {
 		if errors.As(err, &none) {
 			d.err = err
 		}
-		d.knows = nil
+		d.knows, d.unlisted = nil, err
 		return d.err
 	}
 	d.id, _ = row["id"].(string)
@@ -159,13 +159,13 @@ var ErrUnlisted = errors.New("the other routers cannot be listed from here")
 
 // whyAlone says why no other router is known. It returns nil if there are none.
 func (d *Directory) whyAlone(ctx context.Context) error {
+	d.looked = false // a watch asks again, and they may be reachable then
 	if d.unlisted != nil && d.mode != "standalone" {
 		return fmt.Errorf("%w: %w", ErrUnlisted, d.unlisted)
 	}
 	if d.mode != "edge" {
 		return nil
 	}
-	d.looked = false // a watch asks again, and the uplink may be back then
 	connector, err := first(ctx, d.here, "connector", func(c map[string]any) bool { return c["role"] == "edge" }, "role")
 	if connector == nil && err == nil {
 		return nil

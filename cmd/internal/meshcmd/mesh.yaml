@@ -4,7 +4,8 @@ address:
   # Each job goes to one worker, and waits while there is none. One that fails for five minutes goes to "failed".
   # Routers store nothing on disk, so a sender must resend what has no outcome when its connection ends.
   - {prefix: jobs, workQueue: true, retrySeconds: 300, deadLetterAddress: failed}
-  - {prefix: failed, workQueue: true, retrySeconds: 3600}  # keep a receiver attached
+  # Keep a receiver attached. Every site may send here, so to tell their dead letters apart for certain, follow the recipe.
+  - {prefix: failed, workQueue: true, retrySeconds: 3600}
   # Every connected subscriber gets each message. One that holds up the others for 5 s is skipped.
   - {prefix: news, distribution: topic, multicastPatienceSeconds: 5}
 
@@ -22,4 +23,5 @@ vhost:
         allowDynamicSource: true                     # every edge router needs these two
         allowAnonymousSender: true
       # Programs on a router's own machine. Beyond an edge router, they have only the rights of that site.
-      $local: {users: anonymous, remoteHosts: 127.0.0.1, sources: "*", targets: "*", allowDynamicSource: true, allowTap: true}
+      $local: {users: anonymous, remoteHosts: 127.0.0.1, sources: "*", targets: "*", allowDynamicSource: true,
+        allowAnonymousSender: true, allowTap: true}

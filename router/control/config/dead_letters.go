@@ -94,6 +94,8 @@ func (b *builder) checkRetries(e *entity, a *Address) {
 		return
 	case !isQueue:
 		b.mistake(e.posOf("deadLetterAddress"), needsQueue, "deadLetterAddress")
+	case strings.Contains(a.DeadLetterAddress, "${user}"):
+		b.mistake(e.posOf("deadLetterAddress"), "${user} is not replaced in deadLetterAddress; write one address section for each user or site")
 	case !ordinary:
 		b.mistake(e.posOf("deadLetterAddress"), "deadLetterAddress %s is a pattern or a reserved name; name one work queue or waypoint", quoted(a.DeadLetterAddress))
 	default:

@@ -112,7 +112,7 @@ type failedOutcome struct {
 }
 
 var failedOutcomes = []failedOutcome{
-	{failures.Rejected, "rejected", "The sender has the error. Correct the messages or their receivers"},
+	{failures.Rejected, "rejected", "The sender has the error, unless they became dead letters. Correct the messages or their receivers"},
 	{failures.Released, "released", "Check that a receiver is attached, and why it returns them"},
 	{failures.Modified, "modified", "Check whether the receivers return them, crash or time out"},
 	{failures.Expired, "expired", "Their ttl ran out while they waited. Add receivers, speed them up, or raise the ttl"},
@@ -152,7 +152,7 @@ func (s *Snapshot) failingAtSenders(r *failures.Report, wildcards []unmatchedWil
 		p.Text += "; " + partyText(r.Sender) + " sent the last one"
 	}
 	if r.Sender.Error != "" && worst.counter == failures.Rejected {
-		p.Text += ", and got " + errorText(r.Sender.Error)
+		p.Text += ", which failed with " + errorText(r.Sender.Error)
 	}
 	p.Advice, p.Command = p.Advice+". See the outcomes", s.seeBalance(r)
 	return p

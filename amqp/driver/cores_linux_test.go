@@ -5,9 +5,7 @@ import (
 	"math"
 	"net"
 	"runtime"
-	"runtime/debug"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -121,13 +119,14 @@ func TestEpoll_WaitsDirectlyOnlyBesideAnIdleP(t *testing.T) {
 func TestLoop_SpreadsALongBatch(t *testing.T) {
 	const n = 8
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(16))
-	var mu sync.Mutex
-	readers := map[string]bool{}
+	var reading atomic.Int32
+	var overlapped atomic.Bool
 	all := serveHooked(t, n, func(*served) {
-		occupy(4 * minShare)
-		mu.Lock()
-		defer mu.Unlock()
-		readers[strings.Fields(string(debug.Stack()))[1]] = true
+		if reading.Add(1) > n/2 {
+			overlapped.Store(true)
+		}
+		occupy(5 * batchTime)
+		reading.Add(-1)
 	})
 	eventually(t, "a batch is spread", func() bool {
 		eventLoop.mu.Lock() // which holds the loop up after a poll
@@ -137,11 +136,11 @@ func TestLoop_SpreadsALongBatch(t *testing.T) {
 		eventLoop.mu.Unlock()
 		for _, s := range all {
 			s.settle(t)
+			s.socket.mu.Lock()
+			s.bannedUntil, s.timedUntil = 0, 0 // a ban would give it a goroutine too
+			s.socket.mu.Unlock()
 		}
-		mu.Lock()
-		defer mu.Unlock()
-		defer clear(readers)
-		return len(readers) >= n-1
+		return overlapped.Load()
 	})
 }
 

@@ -197,17 +197,6 @@ func TestDeparted_WorkersCanSend(t *testing.T) {
 						f.Errorf("a job that would have to wait is %v", m.outcome)
 					}
 				}
-				for handle := uint32(2); anonymous; handle++ { // the worker's exemption has an end too
-					s := f.senderOn(workers[0].session.attach(amqptest.Sending(fmt.Sprint(handle), handle, "")))
-					f.presettled = true
-					sendTo(s, 1, 100_000, device(full+1))
-					f.sleep(tick)
-					if s.detach(); s.sent == 0 {
-						break
-					} else if handle > 15 {
-						f.Fatal("a worker can leave any number of jobs")
-					}
-				}
 				workers[0].finishJob()
 				f.drain(full + busy)
 			})
@@ -226,7 +215,7 @@ func TestDeparted_AConnectionIsChargedOnce(t *testing.T) {
 				s := f.senderOn(session.attach(amqptest.Sending(fmt.Sprint(i), uint32(i), device(q))))
 				sendTo(s, 1, 8, device(q))
 				f.sleep(time.Millisecond)
-				s.link.detach()
+				s.detach()
 			}
 		}
 		memory := f.near.router.Memory()

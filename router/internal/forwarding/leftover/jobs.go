@@ -203,6 +203,10 @@ func (a Account) restraint(r *links.Receiver) restraint {
 	if c.gate(a, target, memory) != links.GateOpen && clock.Now() >= c.goodUntil {
 		c.recount()
 	}
+	return c.restraint(a, target, memory)
+}
+
+func (c *jobCharges) restraint(a Account, target string, memory *buffers.Pool) restraint {
 	allowance := cmp.Or(memory.Limit(), 2*defaultMemory) / allowanceDivisor
 	user, tenant := c.sums[a.within(userJobs, "")], c.sums[a.within(tenantJobs, "")]
 	spent := func(bytes int64) bool { return user.exceeds(bytes) || tenant.exceeds(2*bytes) }

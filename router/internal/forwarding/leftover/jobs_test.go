@@ -45,3 +45,28 @@ func TestJobsHoldBackAsFewAsPossible(t *testing.T) {
 		holder.Charge(-holder.Held())
 	}
 }
+
+func TestAllowance(t *testing.T) {
+	const mb = 1 << 20
+	for _, c := range []struct {
+		user, tenant, free int64 // in MiB; the allowance is 2
+		want               restraint
+	}{
+		{0, 1, 20, beyondMark}, {1, 1, 20, rejecting}, {0, 2, 20, rejecting}, {2, 2, 20, workersOnly}, {0, 4, 20, workersOnly},
+		{5, 11, 20, workersOnly}, {6, 6, 20, stopped}, {0, 12, 20, stopped}, {2, 2, 7, stopped},
+	} {
+		memory := new(buffers.Pool)
+		memory.SetLimit(64 * mb)
+		holder := memory.NewHolder(buffers.Client, nil)
+		holder.Charge((64 - c.free) * mb)
+		user := new(Ledger).Account("a", "ann")
+		charges := jobCharges{sums: map[Account]*jobSum{
+			user.within(userJobs, ""):   {bytes: 40 * mb, excess: c.user * mb},
+			user.within(tenantJobs, ""): {bytes: 40 * mb, excess: c.tenant * mb},
+		}}
+		if got := charges.restraint(user, "q", memory); got != c.want {
+			t.Errorf("%+v: the restraint is %d", c, got)
+		}
+		holder.Charge(-holder.Held())
+	}
+}

@@ -56,7 +56,8 @@ type attempts struct {
 	timeouts   int           // rounds that have ended by waiting
 	returnedAt int64         // when it has come back last
 	pause      time.Duration // from then on
-	unsureFor  time.Duration // in History.Unsure since its last failure; that counts if it fails again
+	unsureFor  time.Duration // spent since its last failure, perhaps only prefetched; it counts with the next one
+	second     int64         // in which History.Returns rose last
 	holdsPlace bool          // see job.HoldPlace
 }
 
@@ -145,11 +146,15 @@ func (t *attempts) endRound(kind jobKind, returns bool) retry.Event {
 	if r.partial {
 		return retry.Returned
 	}
+	if second := t.returnedAt / int64(time.Second); second != t.second {
+		t.second = second
+		h.Returns++
+	}
 	if r.workers != t.workers {
 		t.workers, h.Rounds = r.workers, 0
 	}
 	if h.Rounds++; !r.seen && h.Rounds == 1 {
-		if h.Unsure++; h.Failures > 0 {
+		if h.Failures > 0 {
 			t.unsureFor += r.took
 		}
 		return retry.Returned

@@ -72,6 +72,7 @@ func TestRetries(t *testing.T) {
 		"Pollers":        {jobThatAllPollersReleaseEnds, config.Address{}},
 		"Batches":        {releasedBatchesEnd(6, 65), config.Address{}},
 		"BatchPeriod":    {releasedBatchesEnd(3, 70), config.Address{Retry: 40 * time.Second}},
+		"BatchOutage":    {batchesOutlastAShortOutage, config.Address{}},
 		"OrderedPolls":   {jobThatFailsEachPollEnds, config.Address{SingleActive: true}},
 		"Vacancy":        {vacancyIsNoWorker, config.Address{}},
 		"Closest":        {jobLeavesTheNearestWorker, config.Address{Distribution: config.Closest}},
@@ -282,22 +283,36 @@ func releasedBatchesEnd(jobs, polls int) func(*fixture) {
 	return func(f *fixture) {
 		w := f.worker(f.far, f.source, 0, 0)
 		all := f.send(f.newSender(), jobs, 100, traits{})
-		for range polls {
-			next := f.worker(f.far, f.source, 0, time.Hour)
-			f.sleep(time.Millisecond)
-			w.close()
-			w = next
-			w.grant(all.count, false)
-			f.sleep(sweepInterval)
-			w.grant(0, true)
-			f.sleep(time.Millisecond)
-			for _, d := range w.pending {
-				w.answer(d, messaging.Released)
-			}
-		}
+		f.releaseBatches(w, polls, sweepInterval)
 		f.wantOutcomes(all, messaging.StateRejected)
 		f.wantGivenUp(all.count, "used up its attempts")
 	}
+}
+
+func (f *fixture) releaseBatches(w *worker, polls int, length time.Duration) {
+	for range polls {
+		next := f.worker(f.far, f.source, 0, time.Hour)
+		f.sleep(time.Millisecond)
+		w.close()
+		w = next
+		w.grant(len(f.messages), false)
+		f.sleep(length)
+		w.grant(0, true)
+		f.sleep(time.Millisecond)
+		for _, d := range w.pending {
+			w.answer(d, messaging.Released)
+		}
+	}
+}
+
+// Frequent polls do not use up a job's attempts sooner.
+func batchesOutlastAShortOutage(f *fixture) {
+	w := f.worker(f.far, f.source, 0, 0)
+	all := f.send(f.newSender(), 6, 100, traits{})
+	f.releaseBatches(w, 60, sweepInterval/4)
+	f.worker(f.far, f.source, 10, 0)
+	f.sleep(3 * sweepInterval)
+	f.wantDoneOnce(all)
 }
 
 func vacancyIsNoWorker(f *fixture) {

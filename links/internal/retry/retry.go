@@ -26,7 +26,7 @@ type History struct {
 	Refusals  int           // deliveries that a worker has released or modified
 	Failures  int           // rounds in which all workers have refused it
 	Rounds    int           // such rounds in a row with the same workers
-	Unsure    int           // rounds in which it was released behind another job, and so perhaps only prefetched
+	Returns   int           // rounds, at most one a second, with those in which it may only have been prefetched
 	Exhausted bool          // the router of its workers has given it up
 	Tried     time.Duration // at workers and in pauses, since it first failed
 }
@@ -76,7 +76,7 @@ func (h History) usedUp(e Event, s Settings) bool {
 	switch {
 	case h.Exhausted, h.Rounds >= maxRounds:
 		return true
-	case s.WorkQueue && e == RoundFailed && h.Failures >= maxRounds && h.Failures+h.Unsure >= maxFailures:
+	case s.WorkQueue && e == RoundFailed && h.Failures >= maxRounds && h.Returns >= maxFailures:
 		return true // it really fails, so its workers take batches
 	case s.WorkQueue: // whose workers may keep changing, as a polling consumer does with each poll
 		return h.Failures >= maxFailures || h.Losses >= maxDeliveries

@@ -20,9 +20,11 @@ import (
 
 // occupy keeps the caller's P for some time without using a core, so a small machine can play a large one.
 func occupy(d time.Duration) {
-	left := unix.NsecToTimespec(int64(d - timerSlack))
+	var end unix.Timespec // absolute, because a relative sleep grows by the timer slack with each of the runtime's signals
+	_, _, _ = unix.RawSyscall(unix.SYS_CLOCK_GETTIME, unix.CLOCK_MONOTONIC, uintptr(unsafe.Pointer(&end)), 0)
+	end = unix.NsecToTimespec(end.Nano() + int64(d-timerSlack))
 	for errno := unix.EINTR; errno == unix.EINTR; {
-		_, _, errno = unix.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&left)), uintptr(unsafe.Pointer(&left)), 0)
+		_, _, errno = unix.RawSyscall6(unix.SYS_CLOCK_NANOSLEEP, unix.CLOCK_MONOTONIC, unix.TIMER_ABSTIME, uintptr(unsafe.Pointer(&end)), 0, 0, 0)
 	}
 }
 

@@ -144,6 +144,7 @@ var appendedColumns = []string{
 	"traffic.failedAttempts", "traffic.lastFailure", "traffic.lastError", "traffic.lastFailureUser", "traffic.lastFailureContainer",
 	"router.config.address.workQueue", "router.config.address.singleActive", "router.link.receiverRole", "vhost.tenant",
 	"router.config.address.retrySeconds", "router.config.address.deadLetterAddress",
+	"listener.clientRecovery",
 }
 
 // allColumns returns the columns of several types, each name once.

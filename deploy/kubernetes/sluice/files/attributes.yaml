@@ -152,7 +152,6 @@ listener:
   outgoingLowBytes: []
   unboundBytes: []
   initialCredit: []
-  clientRecovery: ["auto", "reconnect"]
   localTransactions: []
   transactionTimeoutSeconds: []
   maxTransactionBytes: []
@@ -164,6 +163,7 @@ listener:
   oauthProvider: []
   websocketOrigins: []
   websocketTunnel: []
+  clientRecovery: ["auto", "reconnect"]
 connector:
   host: []
   port: []

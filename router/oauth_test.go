@@ -22,9 +22,10 @@ const tokenListener = "listener {\nname: l\nhost: 127.0.0.1\nport: 0\nauthentica
 // served returns an identity provider that answers over https, and the file of its authority.
 func served(t *testing.T) (i *oauthtest.Issuer, ca string) {
 	i = oauthtest.New("")
-	s := httptest.NewTLSServer(i)
+	s := httptest.NewUnstartedServer(i)
 	t.Cleanup(s.Close)
-	i.URL = s.URL
+	i.URL = "https://" + s.Listener.Addr().String()
+	s.StartTLS()
 	ca = filepath.Join(t.TempDir(), "ca.pem")
 	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)
@@ -54,9 +55,10 @@ func TestProviderOverTLS(t *testing.T) {
 // A reload changes a provider for the next login. Its keys stay, since it may be gone just now.
 func TestReloadOfProviders(t *testing.T) {
 	i := oauthtest.New("")
-	s := httptest.NewServer(i)
+	s := httptest.NewUnstartedServer(i)
+	i.URL = "http://" + s.Listener.Addr().String()
+	s.Start()
 	defer s.Close()
-	i.URL = s.URL
 	text := providerOf(i, "") + tokenListener
 	r := start(t, text)
 	token := i.Token("ada", map[string]any{"email": "ada@example.com"})
@@ -82,8 +84,9 @@ func TestReloadOfProviders(t *testing.T) {
 // Logins that cannot be checked have a limit of their own for their lines: they do not hide how other connections end.
 func TestLinesAboutPostponedLogins(t *testing.T) {
 	i := oauthtest.New("")
-	s := httptest.NewServer(i)
-	i.URL = s.URL
+	s := httptest.NewUnstartedServer(i)
+	i.URL = "http://" + s.Listener.Addr().String()
+	s.Start()
 	s.Close() // the identity provider is away
 	r, end := startLogged(t, providerOf(i, "")+tokenListener)
 	header := frames.ProtocolHeader(frames.ProtoSASL)

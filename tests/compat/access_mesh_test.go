@@ -51,9 +51,10 @@ func startAccessMesh(t *testing.T, v version, declaresTenants bool) *accessMesh 
 		m.addresses[e] = m.freeAddress()
 	}
 	m.issuer = oauthtest.New("")
-	provider := httptest.NewServer(m.issuer)
+	provider := httptest.NewUnstartedServer(m.issuer)
+	m.issuer.URL = "http://" + provider.Listener.Addr().String()
+	provider.Start()
 	t.Cleanup(provider.Close)
-	m.issuer.URL = provider.URL
 	var users strings.Builder
 	for _, p := range people {
 		if p.claims == nil {

@@ -18,9 +18,10 @@ import (
 // and again, or new ones each time.
 func BenchmarkLogin(b *testing.B) {
 	issuer := oauthtest.New("")
-	server := httptest.NewServer(issuer)
+	server := httptest.NewUnstartedServer(issuer)
+	issuer.URL = "http://" + server.Listener.Addr().String()
+	server.Start()
 	defer server.Close()
-	issuer.URL = server.URL
 	r := harness.Start(b, fmt.Sprintf("oauthProvider {\n name: idp\n issuer: %s\n audiences: %s\n}\nlistener {\n host: 127.0.0.1\n port: 0\n authenticatePeer: yes\n oauthProvider: idp\n}\n"+
 		"log {\n module: DEFAULT\n enable: notice+\n}\n", issuer.URL, oauthtest.Audience))
 	for _, c := range []struct {

@@ -40,6 +40,7 @@ class Books(MessagingHandler):
             self.release(event.delivery)  # the shop's router tries it again
 
     def on_transport_closed(self, event: Event) -> None:
+        event.connection.close()  # or Proton never frees it
         container.schedule(1, self)  # connects to the next router
 
 

@@ -19,4 +19,5 @@ vhost:
         allowAnonymousSender: true
       services: {users: books, remoteHosts: "*", sources: "receipts/*, failed/*"}
       # Programs on a router's own machine. Beyond a shop's router, they have only the rights of that shop.
-      local: {users: anonymous, remoteHosts: 127.0.0.1, sources: "*", targets: "*", allowDynamicSource: true, allowAnonymousSender: true}
+      # They may not receive receipts, since the outbox deletes whatever a receiver accepts.
+      local: {users: anonymous, remoteHosts: 127.0.0.1, sources: prices, targets: "*", allowDynamicSource: true, allowAnonymousSender: true}

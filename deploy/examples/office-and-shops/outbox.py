@@ -35,6 +35,7 @@ class Outbox(MessagingHandler):
         self.in_flight.discard(event.delivery.file)
 
     def on_transport_closed(self, event: Event) -> None:
+        event.connection.close()  # or Proton never frees it
         self.connected = False
 
 

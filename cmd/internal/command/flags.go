@@ -9,6 +9,12 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
+// The default of "sluice mesh --dir", and the variable that overrides it.
+const (
+	MeshDir         = "sluice-mesh"
+	MeshDirVariable = "SLUICE_MESH_DIR"
+)
+
 // TimeoutFlag is -t: how long a command waits for its next message or response. If the default is 0, that or less means no limit.
 func TimeoutFlag(value time.Duration, usage string) cli.Flag {
 	check := func(_ *cli.Context, d time.Duration) error {

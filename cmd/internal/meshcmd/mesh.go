@@ -48,7 +48,7 @@ func Mesh() *cli.Command {
 // word, or one word in brackets if the argument is optional.
 func meshSubcommand(cmd *cli.Command, run func(c *cli.Context, dir enroll.Dir, arg string) error) *cli.Command {
 	cmd.Flags = append(cmd.Flags,
-		&cli.StringFlag{Name: "dir", Value: "sluice-mesh", EnvVars: []string{"SLUICE_MESH_DIR"}, Usage: "the site's files are in `DIR`"})
+		&cli.StringFlag{Name: "dir", Value: command.MeshDir, EnvVars: []string{command.MeshDirVariable}, Usage: "the site's files are in `DIR`"})
 	cmd.Action = func(c *cli.Context) error {
 		optional := strings.HasPrefix(cmd.ArgsUsage, "[")
 		if c.NArg() != len(strings.Fields(cmd.ArgsUsage)) && (c.NArg() > 0 || !optional) {

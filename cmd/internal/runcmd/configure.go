@@ -39,7 +39,7 @@ func overridesOf(c *cli.Context) config.Overrides {
 
 // siteConfig is the file that "sluice mesh" writes without --dir.
 func siteConfig() string {
-	return enroll.Dir(cmp.Or(os.Getenv("SLUICE_MESH_DIR"), "sluice-mesh")).Path(enroll.ConfigFile)
+	return enroll.Dir(cmp.Or(os.Getenv(command.MeshDirVariable), command.MeshDir)).Path(enroll.ConfigFile)
 }
 
 func fileExists(path string) bool {

@@ -116,6 +116,24 @@ func TestEpoll_WaitsDirectlyOnlyBesideAnIdleP(t *testing.T) {
 	}
 }
 
+// Its thread may have been the runtime's poller, for which only the scheduler finds a successor.
+func TestEpoll_YieldsBeforeItWaitsDirectly(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // so that another goroutine runs only if this one yields
+	e, event := must(newEpoll()), must(unix.Eventfd(0, unix.EFD_CLOEXEC))
+	defer func() { _, _ = unix.Close(event), unix.Close(e.fd) }()
+	must(0, e.add(event))
+	var ran atomic.Bool
+	go ran.Store(true)
+	for range 20 { // the scheduler may choose this goroutine again
+		must(unix.Write(event, []byte{1, 0, 0, 0, 0, 0, 0, 0}))
+		e.direct, e.spare, e.gap, e.lookedAt = false, true, 0, clock.Now()+int64(time.Hour)
+		e.wait(0, false)
+	}
+	if !ran.Load() {
+		t.Error("the loop has not yielded")
+	}
+}
+
 // Connections that have arrived at an idle loop become ready together. After the first read, each of the others gets
 // a goroutine, although they are fewer than a group.
 func TestLoop_SpreadsALongBatch(t *testing.T) {

@@ -83,7 +83,8 @@ const maxMoves = 256
 func (a *Address) flushDeadLetters(by *transport.Conn) {
 	a.mu.Lock()
 	defer a.unlock(by)
-	if a.waits.givenUp() == nil {
+	q := a.waits.givenUp()
+	if q == nil {
 		return
 	}
 	l := &a.ensureWorkersLocked().letters
@@ -91,7 +92,7 @@ func (a *Address) flushDeadLetters(by *transport.Conn) {
 		return
 	}
 	l.moving = true
-	for q, moved := a.waits.givenUp(), 0; q != nil; q, moved = a.waits.givenUp(), moved+1 {
+	for moved := 0; q != nil; q, moved = a.waits.givenUp(), moved+1 {
 		if by != nil && moved == maxMoves {
 			break // the next sweep moves the rest
 		}

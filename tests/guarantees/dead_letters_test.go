@@ -8,10 +8,13 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
+	"sluice/amqp/clock"
 	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
+	"sluice/router/forward"
 	"sluice/tests/harness/bubble"
 )
 
@@ -44,6 +47,7 @@ func TestDeadLetters(t *testing.T) {
 		"Full":          {deadLettersHoldTheirSenderBack, config.Address{DeadLetterAddress: dead, WaitingHighCount: 40, WaitingLowCount: 20}},
 		"Waypoint":      {deadLettersWaitForTheirBroker, config.Address{DeadLetterAddress: brokerQueue}},
 		"Reload":        {deadLettersOutlastTheirSection, q},
+		"TwoFlushes":    {deadLettersKeepTheirOrder, q},
 		"NoTarget":      {jobWithoutATargetIsRejected, config.Address{DeadLetterAddress: "plain"}},
 	})
 }
@@ -126,6 +130,37 @@ func expiredJobsWaitForAReader(f *fixture) {
 		f.Errorf("the reader has %v", w.received)
 	}
 	f.wantDropped(0)
+}
+
+// interruptedMoves calls a function while a dead letter is between its two addresses.
+type interruptedMoves struct {
+	target    func(queue, setting string, sender *transport.Conn) (*forward.Address, string)
+	interrupt func(sender *transport.Conn)
+}
+
+func (interruptedMoves) GivenUp(string, int, string) {}
+
+func (m interruptedMoves) Target(queue, setting string, sender *transport.Conn) (*forward.Address, string) {
+	m.interrupt(sender)
+	return m.target(queue, setting, sender)
+}
+
+// The queue is swept during each move, as it may be on another core.
+func deadLettersKeepTheirOrder(f *fixture) {
+	f.near.router.Inside().Shared.Table.Configure(func(s *forward.ActiveSet) {
+		target := s.FailedJobs.Target
+		s.FailedJobs = interruptedMoves{target, func(sender *transport.Conn) {
+			queue, _ := target(dead, f.source, sender)
+			defer queue.Forsake()
+			queue.Sweep(clock.Now(), nil)
+		}}
+	})
+	reader := f.deadLetterReader(f.far, "q expired 0")
+	w := f.worker(f.far, f.source, 0, 0)
+	all := f.send(f.newSender(), 10, 100, traits{ttl: 3 * time.Second})
+	w.close() // or the sweep would need its connection
+	f.sleep(6 * sweepInterval)
+	f.wantReceived(reader, all)
 }
 
 func jobsExpireOnTheirLink(f *fixture) {

@@ -31,7 +31,7 @@ func (m *mixed) startCrews() {
 func (m *mixed) stirCrews() {
 	for _, c := range m.crews {
 		if len(m.live) > 0 {
-			pick(c.rng, []func(){c.hire, c.fire, c.fire, c.submit, c.submit, func() {}})()
+			pick(c.rng, []func(){c.hire, c.fire, c.fire, c.submit, c.submit, c.releaseBatch})()
 		}
 	}
 }
@@ -56,6 +56,26 @@ func (c *crew) hire() {
 	if c.address == retried {
 		c.receive(site{router: pick(c.rng, m.live)}, dead, pick(c.rng, []int{1, 100}))
 	}
+}
+
+// releaseBatch is a worker that attaches for one batch, and releases all of it.
+func (c *crew) releaseBatch() {
+	if c.address == serial || c.rng.IntN(2) == 0 {
+		return
+	}
+	w := c.receive(site{router: pick(c.rng, c.m.live)}, c.address, 10)
+	w.jobTime = time.Hour
+	c.m.sleep(2 * tick)
+	if !w.open() {
+		return
+	}
+	c.m.logf("%s releases its batch of %d from %s", w.name, len(w.pending), c.address)
+	c.m.coverage["jobs of released batches"] += len(w.pending)
+	w.grant(0, true)
+	for _, d := range w.pending {
+		w.answer(d, messaging.Released)
+	}
+	w.close()
 }
 
 // isHopeless reports whether every worker fails a job, which has to become a dead letter.

@@ -12,6 +12,10 @@
 // The jobs that a link leaves hold back the new links of its user that may send more (jobs.go). The work queues that
 // anonymous links make are limited for each user (queues.go).
 //
+// While memory is scarce, those new links are limited once the jobs take three fifths of the memory that they could use.
+// From three quarters on, or six sevenths for a whole tenant, they get credit only when their earlier jobs are finished and
+// none waits at their target. What they still leave spends an allowance; see restraint.
+//
 // A link on a link route gets its credit from a broker. What it leaves holds back later routed links (routed.go).
 //
 // The router also keeps some messages of departed clients to try them again. Those end when it stops (orphans.go).

@@ -71,6 +71,8 @@
 // and then all in turn. An event looks only at the ledgers that have credit or something to say (roster.go),
 // and at sums of the others. Debug builds recount them (check.go).
 //
+// For a message that workers have refused, each router whose workers have not had it is asked as well.
+//
 // # When something goes wrong
 //
 // Credit that a silent router holds does not count after three trips; it is asked

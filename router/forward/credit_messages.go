@@ -24,6 +24,7 @@ func (c *remoteCredit) update(deadline int64, by *transport.Conn) (news bool, wa
 	if d := c.demand; d != nil {
 		n, priority, reach := c.remoteBacklog()
 		d.Stored = c.fromBrokers()
+		c.askUntried()
 		d.Waits(now(by), n, priority, reach)
 		news = d.Speaks()
 		next = credit.Sooner(next, d.Next())

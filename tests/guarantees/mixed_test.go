@@ -249,8 +249,13 @@ func (m *mixed) finish() {
 		}
 	}
 	m.awaitProgress("progress without faults", func(*producer) bool { return true })
+	began := time.Now()
 	for before := -1; before != m.progress(); m.sleep(2*time.Second + m.propagation()) { // for what nobody had to wait for
 		before = m.progress()
+		if time.Since(began) > 10*time.Minute {
+			m.violation("endless traffic", "%s", m.status())
+			return
+		}
 	}
 }
 

@@ -20,8 +20,9 @@ type crew struct {
 }
 
 func (m *mixed) startCrews() {
-	for address, on := range map[string]bool{tasks: m.workQueue, serial: m.singleActive, retried: m.deadLetters} {
-		if on {
+	on := map[string]bool{tasks: m.workQueue, serial: m.singleActive, retried: m.deadLetters}
+	for _, address := range []string{tasks, serial, retried} {
+		if on[address] {
 			ledger := &run{T: m.T, violations: m.violations, start: m.start, quiet: true}
 			m.crews = append(m.crews, &crew{&probe{m: m, ledger: ledger}, address, m.random(address)})
 		}
@@ -66,6 +67,7 @@ func (c *crew) releaseBatch() {
 	w := c.receive(site{router: pick(c.rng, c.m.live)}, c.address, 10)
 	w.jobTime = time.Hour
 	c.m.sleep(2 * tick)
+	defer w.close()
 	if !w.open() {
 		return
 	}
@@ -75,7 +77,6 @@ func (c *crew) releaseBatch() {
 	for _, d := range w.pending {
 		w.answer(d, messaging.Released)
 	}
-	w.close()
 }
 
 // isHopeless reports whether every worker fails a job, which has to become a dead letter.

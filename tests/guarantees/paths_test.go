@@ -36,6 +36,8 @@ type path struct {
 	artemis bool
 	// ring also connects the two ends.
 	ring bool
+	// star connects each later router to the second one, instead of the one before it.
+	star bool
 	// together puts the far end at the first router too.
 	together bool
 }
@@ -145,14 +147,18 @@ func (r *run) startRouters() {
 			own.Exchanges, own.Bindings = nil, nil
 		}
 		r.routers = append(r.routers, add(own, id))
+		to := i - 1
+		if r.path.star {
+			to = min(to, 1)
+		}
 		switch {
 		case i == 0:
 		case isEdge(i):
-			r.line = append(r.line, r.routers[i].Join(r.routers[i-1]))
-		case isEdge(i - 1):
-			r.line = append(r.line, r.routers[i-1].Join(r.routers[i]))
+			r.line = append(r.line, r.routers[i].Join(r.routers[to]))
+		case isEdge(to):
+			r.line = append(r.line, r.routers[to].Join(r.routers[i]))
 		default:
-			r.line = append(r.line, mesh.Join(ids[i-1], id, 1))
+			r.line = append(r.line, mesh.Join(ids[to], id, 1))
 		}
 	}
 	if r.path.ring {

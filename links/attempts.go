@@ -3,6 +3,7 @@ package links
 import (
 	"hash/maphash"
 	"iter"
+	"strings"
 	"time"
 
 	"sluice/amqp/clock"
@@ -28,6 +29,7 @@ var workerSeed = maphash.MakeSeed()
 //	RoundOpen    all have refused it, at its first router       RoundPaused
 //	RoundOpen    all have refused it, at another router         RoundFinal
 //	RoundOpen    the others take too long                       RoundNone, or RoundFinal at another router
+//	RoundOpen    likewise, but they refused it a round earlier  RoundPaused, for a job at its first router
 //	RoundPaused  the pause is over, or a new worker has come    RoundNone, or RoundDue with a retry period
 //	any          it is given up                                 RoundFinal
 type Round uint8
@@ -49,6 +51,7 @@ const (
 type attempts struct {
 	history retry.History
 	round   round
+	partial retry.PartialRounds
 	state   Round
 	reason  retry.Reason // for which it is given up; empty if it only goes back to another router
 
@@ -56,7 +59,7 @@ type attempts struct {
 	timeouts   int           // rounds that have ended by waiting
 	returnedAt int64         // when it has come back last
 	pause      time.Duration // from then on
-	unsureFor  time.Duration // spent since its last failure, perhaps only prefetched; it counts with the next one
+	unsureFor  time.Duration // spent since its last failure, perhaps only prefetched or with some workers; it counts with the next one
 	second     int64         // in which History.Returns rose last
 	holdsPlace bool          // see job.HoldPlace
 }
@@ -121,18 +124,19 @@ func (t *attempts) reviewRound(outlets iter.Seq[*Outlet], kind jobKind, sweep, r
 	case r.ended:
 	case !untried, kind == orderedJob: // which has one worker at a time
 		return t.endRound(kind, returns)
-	case !r.overdue(t.timeouts, kind):
-	case returns:
-		t.state, r.partial = RoundFinal, true
-	default:
+	case r.overdue(t.timeouts, kind):
+		r.skipUntried(outlets)
+		if event := t.endRound(kind, returns); returns || event == retry.RoundFailed {
+			return event
+		}
 		t.timeouts++
 		t.nextRound()
 	}
 	return retry.Returned
 }
 
-// endRound is for a message that has been refused behind all outlets. A job that may only have been prefetched stays
-// open to the next worker, and has failed only if the same ones refuse it again.
+// endRound is for a message that has been refused behind all outlets but the missed. A job that may only have been prefetched
+// stays open to the next worker, and has failed only if the same ones refuse it again.
 func (t *attempts) endRound(kind jobKind, returns bool) retry.Event {
 	r, h := &t.round, &t.history
 	r.ended = true
@@ -143,14 +147,18 @@ func (t *attempts) endRound(kind jobKind, returns bool) retry.Event {
 	case kind != plainJob:
 		t.state = RoundPaused
 	}
-	if r.partial {
+	if r.missed != nil && (kind == notJob || !t.partial.Add(r.missed, r.first, r.seen)) {
+		if h.Failures > 0 {
+			t.unsureFor += r.took
+		}
 		return retry.Returned
 	}
+	t.partial.Restart()
 	if second := t.returnedAt / int64(time.Second); second != t.second {
 		t.second = second
 		h.Returns++
 	}
-	if r.workers != t.workers {
+	if r.missed == nil && r.workers != t.workers {
 		t.workers, h.Rounds = r.workers, 0
 	}
 	if h.Rounds++; !r.seen && h.Rounds == 1 {
@@ -228,7 +236,10 @@ func (d *Delivery) Returning() messaging.DeliveryState {
 		return settle.Failed
 	case !d.returns():
 		return r.outcome
-	case r.partial || !r.ended:
+	case r.ended && r.missed != nil:
+		partial := settle.Partial{Refuser: r.first, Missed: strings.Join(r.missed, " ")}
+		return d.withHistory(settle.WithPartial(settle.Modified(d.failures > 0, settle.KeyReturned), partial))
+	case !r.ended:
 		return d.withHistory(settle.WithWorkers(settle.Modified(d.failures > 0, settle.KeyReturned), settle.SomeWorkers))
 	case released:
 		return d.withHistory(settle.WithWorkers(settle.Modified(d.failures > 0, settle.KeyReleased), r.workers))

@@ -1,7 +1,11 @@
 package links
 
 import (
+	"cmp"
+	"fmt"
+	"hash/maphash"
 	"iter"
+	"strings"
 	"time"
 
 	"sluice/amqp/clock"
@@ -24,13 +28,14 @@ const (
 type round struct {
 	refusers map[*Outlet]bool        // that are still there
 	workers  uint64                  // identifies all that have refused the message
+	first    uint64                  // identifies the first of them
 	outcome  messaging.DeliveryState // of the last one
+	missed   retry.Missed            // complete only when the round has ended
 	began    int64
 	took     time.Duration // see attempts.cameBack
 	sweeps   int           // that it has waited for
 
 	seen      bool // by an application, and not only by its library
-	partial   bool // a worker has not had its turn, which may be at another router
 	newcomers bool // one of them has had its turn
 	ended     bool
 }
@@ -42,10 +47,28 @@ func (r *round) add(o *Outlet, refusal *settle.Refusal, took time.Duration) {
 	seen := refusal.History.Deliveries > 0
 	r.refusers[o], r.workers, r.took = true, r.workers+refusal.Workers, r.took+took
 	r.seen = r.seen || seen
-	r.partial = r.partial || refusal.Workers == settle.SomeWorkers
+	r.first = cmp.Or(r.first, refusal.Workers, refusal.Partial.Refuser)
+	if refusal.Workers == settle.SomeWorkers {
+		for name := range strings.SplitSeq(refusal.Partial.Missed, " ") { // without names, that of o stands for all
+			r.missed = r.missed.With(workerName(o) + name)
+		}
+	}
 	r.newcomers = r.newcomers || seen && o.since > r.began
 	if r.outcome = refusal.Outcome; len(r.outcome.Raw) > maxKeptOutcome {
 		r.outcome = messaging.Modified(refusal.Failed, false, nil)
+	}
+}
+
+func workerName(o *Outlet) string {
+	return fmt.Sprintf("%08x", uint32(maphash.Comparable(workerSeed, o)))
+}
+
+// skipUntried ends the wait for busy workers.
+func (r *round) skipUntried(outlets iter.Seq[*Outlet]) {
+	for o := range outlets {
+		if !r.hasTried(o) {
+			r.missed = r.missed.With(workerName(o))
+		}
 	}
 }
 

@@ -32,7 +32,7 @@ func (m *mixed) startCrews() {
 func (m *mixed) stirCrews() {
 	for _, c := range m.crews {
 		if len(m.live) > 0 {
-			pick(c.rng, []func(){c.hire, c.fire, c.fire, c.submit, c.submit, c.releaseBatch})()
+			pick(c.rng, []func(){c.hire, c.fire, c.fire, c.submit, c.submit, c.releaseBatch, c.occupy})()
 		}
 	}
 }
@@ -56,6 +56,19 @@ func (c *crew) hire() {
 	}
 	if c.address == retried {
 		c.receive(site{router: pick(c.rng, m.live)}, dead, pick(c.rng, []int{1, 100}))
+	}
+}
+
+// occupy keeps a worker busy for longer than a failed job waits for it.
+func (c *crew) occupy() {
+	if c.address == serial || len(c.ledger.workers) == 0 {
+		return
+	}
+	w, d := pick(c.rng, c.ledger.workers), time.Duration(4+c.rng.IntN(8))*time.Second
+	if w.open() && w.prefetch == 1 {
+		c.m.logf("%s gives no credit for %v", w.name, d)
+		w.prefetch = 0
+		c.m.after(d, func() { w.prefetch = 1; w.step() })
 	}
 }
 

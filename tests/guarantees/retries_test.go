@@ -57,27 +57,31 @@ func TestRetries(t *testing.T) {
 	patient := config.Address{Retry: retryPeriod}
 	ordered := config.Address{Retry: retryPeriod, SingleActive: true}
 	runQueueScenarios(t, map[string]queueScenario{
-		"Outage":         {jobsOutlastAnOutage, patient},
-		"OrderedOutage":  {orderOutlastsAnOutage, ordered},
-		"Period":         {poisonJobIsTriedForThePeriod(100), patient},
-		"OrderedPeriod":  {poisonJobIsTriedForThePeriod(100), ordered},
-		"LargePeriod":    {poisonJobIsTriedForThePeriod(140 << 10), patient},
-		"Absence":        {absenceIsNotCharged, patient},
-		"SlowPoison":     {goodJobsPassSlowPoison, patient},
-		"NewWorker":      {newWorkerEndsThePause, patient},
-		"Bounded":        {failingJobsHoldTheirSenderBack, config.Address{Retry: retryPeriod, WaitingHighCount: 40, WaitingLowCount: 20}},
-		"BusyWorker":     {busyWorkerIsNotCharged, config.Address{}},
-		"Prefetch":       {releasedPrefetchIsNotCharged, config.Address{}},
-		"HungPrefetch":   {prefetchOfAHungWorkerIsNotCharged, config.Address{UnsettledTimeout: time.Second}},
-		"Pollers":        {jobThatAllPollersReleaseEnds, config.Address{}},
-		"Batches":        {releasedBatchesEnd(6, 65), config.Address{}},
-		"BatchPeriod":    {releasedBatchesEnd(3, 70), config.Address{Retry: 40 * time.Second}},
-		"BatchOutage":    {batchesOutlastAShortOutage, config.Address{}},
-		"OrderedPolls":   {jobThatFailsEachPollEnds, config.Address{SingleActive: true}},
-		"Vacancy":        {vacancyIsNoWorker, config.Address{}},
-		"Closest":        {jobLeavesTheNearestWorker, config.Address{Distribution: config.Closest}},
-		"OwnRejection":   {workersRejectionRaisesNothing, config.Address{}},
-		"RoutersVerdict": {jobsThatTheRouterEndsAreNamed, config.Address{}},
+		"Outage":          {jobsOutlastAnOutage, patient},
+		"OrderedOutage":   {orderOutlastsAnOutage, ordered},
+		"Period":          {poisonJobIsTriedForThePeriod(100), patient},
+		"OrderedPeriod":   {poisonJobIsTriedForThePeriod(100), ordered},
+		"LargePeriod":     {poisonJobIsTriedForThePeriod(140 << 10), patient},
+		"Absence":         {absenceIsNotCharged, patient},
+		"SlowPoison":      {goodJobsPassSlowPoison, patient},
+		"NewWorker":       {newWorkerEndsThePause, patient},
+		"Bounded":         {failingJobsHoldTheirSenderBack, config.Address{Retry: retryPeriod, WaitingHighCount: 40, WaitingLowCount: 20}},
+		"BusyWorker":      {busyWorkerIsNotCharged, config.Address{}},
+		"LongJobs":        {poisonJobsEndAmongLongJobs(1, deliveryFailed), config.Address{}},
+		"LongJobsRelease": {poisonJobsEndAmongLongJobs(1, messaging.Released), config.Address{}},
+		"LongJobsPeriod":  {poisonJobsEndAmongLongJobs(3, deliveryFailed), patient},
+		"BusyAmongBusy":   {busyWorkerIsNotChargedAmongOthers, config.Address{}},
+		"Prefetch":        {releasedPrefetchIsNotCharged, config.Address{}},
+		"HungPrefetch":    {prefetchOfAHungWorkerIsNotCharged, config.Address{UnsettledTimeout: time.Second}},
+		"Pollers":         {jobThatAllPollersReleaseEnds, config.Address{}},
+		"Batches":         {releasedBatchesEnd(6, 65), config.Address{}},
+		"BatchPeriod":     {releasedBatchesEnd(3, 70), config.Address{Retry: 40 * time.Second}},
+		"BatchOutage":     {batchesOutlastAShortOutage, config.Address{}},
+		"OrderedPolls":    {jobThatFailsEachPollEnds, config.Address{SingleActive: true}},
+		"Vacancy":         {vacancyIsNoWorker, config.Address{}},
+		"Closest":         {jobLeavesTheNearestWorker, config.Address{Distribution: config.Closest}},
+		"OwnRejection":    {workersRejectionRaisesNothing, config.Address{}},
+		"RoutersVerdict":  {jobsThatTheRouterEndsAreNamed, config.Address{}},
 	})
 }
 
@@ -223,6 +227,40 @@ func busyWorkerIsNotCharged(f *fixture) {
 	busy.grant(1, false)
 	f.sleep(3 * sweepInterval)
 	f.wantDoneOnce(job)
+}
+
+// keepBusy attaches workers that fail a poison job at once, and gives them a backlog of long jobs behind n of those.
+func (f *fixture) keepBusy(n int, outcome messaging.DeliveryState) {
+	sites := []site{f.far, f.near, f.far, f.far}
+	for i, at := range sites {
+		w := f.failingWorker(at, 1, outcome, isPoison)
+		w.onChange = func() {
+			if w.jobTime = time.Duration(37+4*i) * time.Second; len(w.pending) > 0 && isPoison(w.pending[0].message) {
+				w.jobTime = 0
+			}
+			w.step()
+		}
+	}
+	s := f.newSender()
+	f.send(s, len(sites), 100, traits{})
+	f.send(s, n, 100, poisonous)
+	f.send(s, 190, 100, traits{})
+}
+
+// The workers are hardly ever free at the same time, so no round reaches all.
+func poisonJobsEndAmongLongJobs(n int, outcome messaging.DeliveryState) func(*fixture) {
+	return func(f *fixture) {
+		f.keepBusy(n, outcome)
+		f.sleep(14 * time.Minute) // the backlog lasts for 34
+		f.wantGivenUp(n, "used up its attempts")
+	}
+}
+
+func busyWorkerIsNotChargedAmongOthers(f *fixture) {
+	f.worker(f.far, f.source, 0, 0)
+	f.keepBusy(1, deliveryFailed)
+	f.sleep(10 * time.Minute)
+	f.wantGivenUp(0, "")
 }
 
 // Each worker does one job, and its library releases the others, the newest first.

@@ -22,14 +22,17 @@ const (
 	keyCrashes    = "x-opt-sluice.crashes"    // how many have died with it
 	keyDeliveries = "x-opt-sluice.deliveries" // how often workers have seen it
 	keyFailures   = "x-opt-sluice.failures"   // rounds that it has failed in; only beside KeyReturned
+	keyRefuser    = "x-opt-sluice.refuser"    // see Partial; likewise
 
 	// With a binary.
 	KeyLost    = "x-opt-sluice.lost"    // see WrapLost
 	KeyRetired = "x-opt-sluice.retired" // see Retired
+	keyMissed  = "x-opt-sluice.missed"  // see Partial; only beside KeyReturned
 )
 
 var outcomeKeys = [...]string{
 	KeyReleased, KeyReturned, KeyEdgeOnly, KeyGone, keyUnmatched, keyWorkers, keyCrashes, keyDeliveries, keyFailures, KeyLost, KeyRetired,
+	keyRefuser, keyMissed,
 }
 
 // Modified returns a modified outcome in which key is true.

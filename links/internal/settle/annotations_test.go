@@ -13,6 +13,7 @@ func FuzzOutcomeAnnotations(f *testing.F) {
 	for _, s := range []messaging.DeliveryState{
 		Failed, ReleasedByReceiver, withNumber(ReturnedAfterLoss, keyCrashes, 3), WrapLost(messaging.Released),
 		WrapLost(Unmatched), WrapLost(WrapLost(Failed)), EdgeOnly, Unmatched,
+		WithPartial(ReturnedAfterLoss, Partial{7, "a bc"}), WithWorkers(ReturnedAfterLoss, SomeWorkers),
 	} {
 		f.Add(s.Raw, uint64(1)<<40)
 	}
@@ -27,6 +28,9 @@ func FuzzOutcomeAnnotations(f *testing.F) {
 		}
 		if got := WithoutKeys(outcome); hasOutcomeKey(got.Raw) {
 			t.Errorf("%x of a client is believed as %x", raw, got.Raw)
+		}
+		if p := partialOf(outcome); partialOf(WithPartial(Failed, p)) != p {
+			t.Errorf("%+v of %x changes when it is passed on", p, raw)
 		}
 		cutNumber(outcome, keyCrashes)
 		before, entries, _ := annotationsOf(outcome)

@@ -1,6 +1,9 @@
 package settle
 
-import "sluice/amqp/messaging"
+import (
+	"sluice/amqp/encoding"
+	"sluice/amqp/messaging"
+)
 
 // A History counts the attempts that have come to nothing. It goes back with the message to its first router.
 type History struct {
@@ -53,6 +56,29 @@ func WithWorkers(outcome messaging.DeliveryState, workers uint64) messaging.Deli
 	return withNumber(outcome, keyWorkers, workers)
 }
 
+// A Partial describes a refusal by SomeWorkers. That of an older router is empty.
+type Partial struct {
+	Refuser uint64 // identifies the first of them
+	Missed  string // the names of the others, separated by spaces
+}
+
+// WithPartial adds p and SomeWorkers to a modified outcome.
+func WithPartial(outcome messaging.DeliveryState, p Partial) messaging.DeliveryState {
+	outcome = withNumber(WithWorkers(outcome, SomeWorkers), keyRefuser, p.Refuser)
+	return withEntry(outcome, keyMissed, encoding.AppendBinary(nil, []byte(p.Missed)))
+}
+
+func partialOf(outcome messaging.DeliveryState) (p Partial) {
+	const maxBytes = 1 << 10
+	_, p.Refuser, _ = cutNumber(outcome, keyRefuser)
+	_, value := cutEntry(outcome, keyMissed)
+	dec := encoding.NewDecoder(value)
+	if names, err := dec.Binary(); err == nil && len(names) <= maxBytes {
+		p.Missed = string(names)
+	}
+	return p
+}
+
 // WithoutAttempts undoes both WithWorkers and WithHistory.
 func WithoutAttempts(outcome messaging.DeliveryState) messaging.DeliveryState {
 	outcome, _ = cutEntry(outcome, keyWorkers)
@@ -64,6 +90,7 @@ func WithoutAttempts(outcome messaging.DeliveryState) messaging.DeliveryState {
 type Refusal struct {
 	Outcome messaging.DeliveryState // as the worker has given it; borrowed
 	Workers uint64                  // set only if a router reports the refusal
+	Partial Partial
 	History History
 	Failed  bool // it raises the delivery-count
 }
@@ -86,6 +113,9 @@ func ParseRefusal(outcome messaging.DeliveryState, peerReturns bool) (r Refusal,
 	r.Outcome, r.Workers, ok = cutNumber(r.Outcome, keyWorkers)
 	if !ok {
 		r.Workers, ok = unnamedWorkers, Has(&r.Outcome, KeyReleased)
+	}
+	if r.Workers == SomeWorkers {
+		r.Partial = partialOf(r.Outcome)
 	}
 	if Has(&r.Outcome, KeyReleased) || Has(&r.Outcome, KeyReturned) {
 		r.Outcome = messaging.Released

@@ -35,7 +35,8 @@ address:
     waitingLowCount: 25000
     # A service that hangs does not keep values for ever.
     unsettledTimeoutSeconds: 30
-  # Alarms go to all who listen. Who does not keep up for five seconds misses
+  # Alarms go to all who listen, and unlike at a topic their senders wait
+  # until somebody does. Who does not keep up for five seconds misses
   # one rather than delaying it for the others.
   - prefix: alarms
     distribution: multicast

@@ -62,6 +62,7 @@ func TestTransactedReceiverLosesItsRole(t *testing.T) {
 			for i := range 3 {
 				sender.transfer(out, noState, txnMessage("", i, 10), false)
 			}
+			n.pass(time.Second / 2) // or the transaction would time out at the instant of a sweep, and either could come first
 			wantNumbers(t, hung.settleAll(first, inTxn(hung.txn, messaging.Accepted)), 1)
 			n.pass(max(timeout, 20*time.Second) + time.Second)
 			wantNumbers(t, standby.settleAll(second, messaging.Accepted), 3)

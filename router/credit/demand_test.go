@@ -82,3 +82,16 @@ func TestDemandReturnsCreditThatNobodyRecalls(t *testing.T) {
 		t.Errorf("%d of 5 are returned", g.returned)
 	}
 }
+
+// Three busy routers are asked for a refused message. Another message does not wait for them.
+func TestDemandAsksOthersBesideTheRequired(t *testing.T) {
+	var d Demand
+	for _, required := range []int{1, 1, 1, 0} {
+		d.Add(1, new(Router), 1, noLoad{}).Require(required)
+	}
+	d.Waits(1, 2, 4, 1)
+	asked := 0
+	if d.Tell(1, func(*Router, Need) { asked++ }); asked != 4 {
+		t.Errorf("%d of 4 routers are asked", asked)
+	}
+}

@@ -232,6 +232,9 @@ func busyWorkerIsNotCharged(f *fixture) {
 // keepBusy attaches workers that fail a poison job at once, and gives them a backlog of long jobs behind n of those.
 func (f *fixture) keepBusy(n int, outcome messaging.DeliveryState) {
 	sites := []site{f.far, f.near, f.far, f.far}
+	if outcome.Kind == messaging.StateReleased {
+		sites[1] = f.far // so that only their router can say who has released it twice
+	}
 	for i, at := range sites {
 		w := f.failingWorker(at, 1, outcome, isPoison)
 		w.onChange = func() {

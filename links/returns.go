@@ -145,9 +145,6 @@ func (c *Copy) translate(state messaging.DeliveryState) messaging.DeliveryState 
 		if c.multi {
 			return messaging.Released // the tally translates the result
 		}
-		if c.d.failures > 0 && c.d.attempts != nil && c.d.attempts.history.Losses > 0 {
-			return settle.Failed // a receiver that was lost may have processed it
-		}
 		return c.d.Declined()
 	case settle.Has(&state, settle.KeyReturned) && c.returns() && c.marksLoss():
 		return settle.ReturnedAfterLoss

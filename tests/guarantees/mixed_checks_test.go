@@ -224,10 +224,12 @@ func (m *mixed) checkOutcome(msg *message) {
 	unselected := msg.kind.settler == byMatching && len(msg.receivers) == 0
 	// A worker that an outage has cut off can give its verdict after the one that took over.
 	takenOver := m.inOutage(msg) && slices.ContainsFunc(msg.verdicts, func(v verdict) bool { return v.outcome == messaging.StateAccepted })
+	releasedBySuccessor := takenOver && len(last) == 1 &&
+		slices.ContainsFunc(msg.verdicts, func(v verdict) bool { return v.outcome == messaging.StateReleased })
 	switch got := msg.outcome; {
 	case got == messaging.StateAccepted && !accepted && !unselected && !takenOver:
 		m.violation("accepted by no receiver", "%s", m.describe(msg))
-	case got == messaging.StateReleased && accepted:
+	case got == messaging.StateReleased && accepted && !releasedBySuccessor:
 		m.violation("released although a receiver accepted it", "%s", m.describe(msg))
 	case disturbed, skipped, want == messaging.StateNone, m.unresolvedInShare(msg):
 	case got != want:

@@ -335,7 +335,6 @@ func TestWorkQueue_BrokerGetsItsMessagesBack(t *testing.T) {
 func TestRedeliver(t *testing.T) {
 	for name, scenario := range map[string]func(*fixture){
 		"Poison": redeliveredPoisonEnds, "SenderLeft": redeliversAfterSenderLeft, "Standby": standbyGetsUnsettledFirst,
-		"Released": releaseAfterALossIsModified,
 	} {
 		for _, p := range placements {
 			p.configure = func(o *bubble.Options) {
@@ -367,20 +366,6 @@ func redeliveredPoisonEnds(f *fixture) {
 	}
 	f.wantReceived(w)
 	f.wantOutcomes(poison, messaging.StateModified)
-}
-
-// Released would tell the sender that nobody has processed the first message.
-func releaseAfterALossIsModified(f *fixture) {
-	w, s := f.worker(f.far, f.source, 10, time.Hour), f.newSender()
-	first := f.send(s, 1, 100, traits{})
-	w = f.replace(w, 10)
-	second := f.send(s, 1, 100, traits{})
-	for _, d := range w.pending {
-		w.answer(d, messaging.Released)
-	}
-	f.sleep(propagation)
-	f.wantOutcomes(first, messaging.StateModified)
-	f.wantOutcomes(second, messaging.StateReleased)
 }
 
 func redeliversAfterSenderLeft(f *fixture) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
@@ -254,7 +255,10 @@ func (f *fixture) keepBusy(n int, outcome messaging.DeliveryState) {
 func poisonJobsEndAmongLongJobs(n int, outcome messaging.DeliveryState) func(*fixture) {
 	return func(f *fixture) {
 		f.keepBusy(n, outcome)
-		f.sleep(14 * time.Minute) // the backlog lasts for 34
+		table, failed := f.near.router.Inside().Shared.Table, 0
+		for end := time.Now().Add(30 * time.Minute); failed < n && time.Now().Before(end); f.sleep(10 * time.Second) { // the backlog lasts for 34
+			table.Ledger.Each(func(_ string, c links.BalanceCounts, _ *links.Failure) { failed = max(failed, int(c.Failed())) })
+		}
 		f.wantGivenUp(n, "used up its attempts")
 	}
 }

@@ -33,7 +33,7 @@ type round struct {
 	missed   retry.Missed            // complete only when the round has ended
 	began    int64
 	took     time.Duration // see attempts.cameBack
-	sweeps   int           // that it has waited for
+	sweeps   int           // that it has waited for the next worker
 
 	seen      bool // by an application, and not only by its library
 	newcomers bool // one of them has had its turn
@@ -46,7 +46,9 @@ func (r *round) add(o *Outlet, refusal *settle.Refusal, took time.Duration) {
 	}
 	seen := refusal.History.Deliveries > 0
 	r.refusers[o], r.workers, r.took = true, r.workers+refusal.Workers, r.took+took
-	r.seen = r.seen || seen
+	if seen {
+		r.seen, r.sweeps = true, 0
+	}
 	r.first = cmp.Or(r.first, refusal.Workers, refusal.Partial.Refuser)
 	if refusal.Workers == settle.SomeWorkers {
 		for name := range strings.SplitSeq(refusal.Partial.Missed, " ") { // without names, that of o stands for all

@@ -69,7 +69,8 @@ func poisonJobsVisitEveryRouter(n int, traffic bool) func(*fixture) {
 			}
 		}
 		for _, job := range jobs.in(f.messages) {
-			if job.outcome != messaging.StateRejected || len(job.receivers) != 5*len(f.workers) {
+			extra := len(job.receivers) - 5*len(f.workers) // the round of a job that waits behind others may time out
+			if job.outcome != messaging.StateRejected || extra < 0 || extra > 0 && n == 1 {
 				f.Fatalf("%v is %v after %d attempts, want it rejected after five at each worker", job, job.outcome, len(job.receivers))
 			}
 		}

@@ -270,7 +270,7 @@ func (s *sending) progress() string {
 	case under > 0:
 		text += fmt.Sprintf("; the next one is only partly sent (%s)", humanBytes(float64(under)))
 	case s.outcomes[outcomeUnknown] > 0:
-		text += fmt.Sprintf("; %d more were sent, and may have been processed", s.outcomes[outcomeUnknown])
+		text += "; " + command.PluralOf(int(s.outcomes[outcomeUnknown]), "more was", "more were") + " sent, and may have been processed"
 	case s.noCredit && n == 0:
 		return fmt.Sprintf("%s sent; no receiver takes messages from %q", s.of(0), s.address)
 	case s.noCredit:

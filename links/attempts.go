@@ -84,6 +84,12 @@ func (d *Delivery) RefusedBy(o *Outlet) bool {
 	return d.attempts != nil && d.attempts.round.hasTried(o)
 }
 
+// SameRefusers reports whether RefusedBy is known to agree for two messages whose rounds are open.
+func (j job) SameRefusers(other *Delivery) bool {
+	a, b := &j.d.attempts.round, &other.attempts.round
+	return a.outlets == b.outlets && !a.newcomers && !b.newcomers
+}
+
 // Review brings the round up to date with the outlets that the message may go to, at an address that tries a failing job
 // for a period. With sweep, it has waited for one more of those.
 func (j job) Review(outlets iter.Seq[*Outlet], sweep bool, period time.Duration) Round {
@@ -148,10 +154,7 @@ func (t *attempts) endRound(kind jobKind, returns bool) retry.Event {
 		t.state = RoundPaused
 	}
 	if r.missed != nil && (kind == notJob || !t.partial.Add(r.missed, r.first, r.seen)) {
-		if h.Failures > 0 {
-			t.unsureFor += r.took
-		}
-		return retry.Returned
+		return t.inconclusive()
 	}
 	t.partial.Restart()
 	if second := t.returnedAt / int64(time.Second); second != t.second {
@@ -162,10 +165,7 @@ func (t *attempts) endRound(kind jobKind, returns bool) retry.Event {
 		t.workers, h.Rounds = r.workers, 0
 	}
 	if h.Rounds++; !r.seen && h.Rounds == 1 {
-		if h.Failures > 0 {
-			t.unsureFor += r.took
-		}
-		return retry.Returned
+		return t.inconclusive()
 	}
 	if h.Failures > 0 || h.Rounds > 1 {
 		h.Tried += r.took + t.unsureFor
@@ -173,6 +173,14 @@ func (t *attempts) endRound(kind jobKind, returns bool) retry.Event {
 	h.Failures++
 	t.unsureFor = 0
 	return retry.RoundFailed
+}
+
+// inconclusive ends a round that does not show the job to have failed.
+func (t *attempts) inconclusive() retry.Event {
+	if t.history.Failures > 0 {
+		t.unsureFor += t.round.took
+	}
+	return retry.Returned
 }
 
 // resumes reports whether a pause is over. A new worker ends it, unless the workers keep changing.

@@ -29,6 +29,7 @@ type round struct {
 	refusers map[*Outlet]bool        // that are still there
 	workers  uint64                  // identifies all that have refused the message
 	first    uint64                  // identifies the first of them
+	outlets  uint64                  // identifies their outlets, also where another router does not name its workers
 	outcome  messaging.DeliveryState // of the last one
 	missed   retry.Missed            // complete only when the round has ended
 	began    int64
@@ -46,8 +47,10 @@ func (r *round) add(o *Outlet, refusal *settle.Refusal, took time.Duration) {
 	}
 	seen := refusal.History.Deliveries > 0
 	r.refusers[o], r.workers, r.took = true, r.workers+refusal.Workers, r.took+took
-	if seen {
-		r.seen, r.sweeps = true, 0
+	r.outlets += maphash.Comparable(workerSeed, o)
+	r.seen = r.seen || seen
+	if seen || o.since <= r.began { // newcomers that only prefetch it could keep the round open for ever
+		r.sweeps = 0
 	}
 	r.first = cmp.Or(r.first, refusal.Workers, refusal.Partial.Refuser)
 	if refusal.Workers == settle.SomeWorkers {

@@ -154,12 +154,17 @@ func (x anycast) bindRun(a *Address, q *queue, d *links.Delivery, s *Destination
 
 // step gives the next delivery of a queue away, if it can.
 func (x anycast) step(a *Address, q *queue, by *transport.Conn) bool {
-	d := q.head()
-	s := x.choose(a, q, d, by)
+	var s *Destination
+	if q.round == links.RoundOpen {
+		s = q.chooseRefused(func(head *links.Delivery) *Destination { return x.choose(a, q, head, by) })
+	} else {
+		s = x.choose(a, q, q.head(), by)
+	}
 	if s == nil {
 		a.waits.refuse(&a.dests, q)
 		return false
 	}
+	d := q.head()
 	if q.isRequest() {
 		q.source.reserve(s, by)
 		return true

@@ -4,8 +4,10 @@ package forward
 
 import (
 	"fmt"
+	"slices"
 
 	"sluice/amqp"
+	"sluice/links"
 )
 
 // A progressCheck finds lost wake-ups: no message may wait while its receiver has credit and room. A
@@ -62,10 +64,16 @@ func (a *Address) overlooked() *Destination {
 			continue
 		}
 		for q := range a.waits.queues {
-			if q.count > 0 && q.may(s) && !q.avoids(s) && !a.remote.withholds(q) {
+			if q.count > 0 && q.may(s) && q.hasMessageFor(s) && !a.remote.withholds(q) {
 				return s
 			}
 		}
 	}
 	return nil
+}
+
+// hasMessageFor reports whether the round of a message that may go next lets it go to s.
+func (q *queue) hasMessageFor(s *Destination) bool {
+	untried := func(e entry) bool { return !e.d.RefusedBy(s.Outlet) }
+	return !q.avoids(s) || q.round == links.RoundOpen && slices.ContainsFunc(q.contenders(), untried)
 }

@@ -18,6 +18,39 @@ func (q *queue) avoids(s *Destination) bool {
 	return q.round != links.RoundNone && (q.rests() || q.head().RefusedBy(s.Outlet))
 }
 
+// lookahead is how many refused messages are searched for one that a free worker has not tried. The search is part of every
+// matching, so it has to be short.
+const lookahead = 64
+
+// contenders returns the entries of an open round that may go next. Streams keep their total order.
+func (q *queue) contenders() []entry {
+	entries := q.entries.Front()
+	if q.Ordered {
+		return entries[:1]
+	}
+	return entries[:min(len(entries), lookahead)]
+}
+
+// chooseRefused moves the first contender to the head of q for which choose finds a destination, and returns that. So a
+// message that waits for a busy worker holds up none that another can take.
+func (q *queue) chooseRefused(choose func(head *links.Delivery) *Destination) *Destination {
+	contenders := q.contenders()
+	for i, e := range contenders {
+		if i > 0 && e.d.Job().SameRefusers(contenders[i-1].d) {
+			continue
+		}
+		contenders[0], contenders[i] = e, contenders[0]
+		s := choose(e.d)
+		contenders[0], contenders[i] = contenders[i], e
+		if s != nil {
+			copy(contenders[1:], contenders[:i])
+			contenders[0] = e
+			return s
+		}
+	}
+	return nil
+}
+
 // rests reports whether the messages of q are for no worker now.
 func (q *queue) rests() bool { return q.round == links.RoundPaused || q.round == links.RoundFinal }
 

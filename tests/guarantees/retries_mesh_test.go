@@ -17,7 +17,8 @@ import (
 func TestRetries_WorkersAtManyRouters(t *testing.T) {
 	scenarios := map[string]func(*fixture){
 		"Poison": poisonJobsVisitEveryRouter(1, false), "Several": poisonJobsVisitEveryRouter(12, false),
-		"Traffic": poisonJobsVisitEveryRouter(1, true), "OneHealthy": jobFindsTheHealthyRouter,
+		"Traffic": poisonJobsVisitEveryRouter(1, true), "OneHealthy": jobFindsTheHealthyRouter(deliveryFailed),
+		"Released": jobFindsTheHealthyRouter(messaging.Released), "Behind": jobFindsItsRouterBehindAnother,
 	}
 	for _, mesh := range []struct {
 		sender, workers string
@@ -44,12 +45,12 @@ func TestRetries_WorkersAtManyRouters(t *testing.T) {
 }
 
 // workerAtEachRouter returns how long it may take to offer a job to all: for each, two trips over two hops.
-func (f *fixture) workerAtEachRouter(fails func(*bubble.Router, *message) bool) (round time.Duration) {
+func (f *fixture) workerAtEachRouter(outcome messaging.DeliveryState, fails func(*bubble.Router, *message) bool) (round time.Duration) {
 	for _, at := range f.routers[2:] {
 		w := f.worker(site{router: at}, f.source, 5, 0)
 		w.decide = func() messaging.DeliveryState {
 			if fails(at, w.pending[0].message) {
-				return deliveryFailed
+				return outcome
 			}
 			return messaging.Accepted
 		}
@@ -60,7 +61,7 @@ func (f *fixture) workerAtEachRouter(fails func(*bubble.Router, *message) bool) 
 
 func poisonJobsVisitEveryRouter(n int, traffic bool) func(*fixture) {
 	return func(f *fixture) {
-		round := f.workerAtEachRouter(func(_ *bubble.Router, m *message) bool { return isPoison(m) })
+		round := f.workerAtEachRouter(deliveryFailed, func(_ *bubble.Router, m *message) bool { return isPoison(m) })
 		s := f.newSender()
 		jobs := f.send(s, n, 100, poisonous)
 		for end := time.Now().Add(5 * round); time.Now().Before(end) && slices.ContainsFunc(jobs.in(f.messages), lacksOutcome); f.sleep(5 * tick) {
@@ -69,8 +70,7 @@ func poisonJobsVisitEveryRouter(n int, traffic bool) func(*fixture) {
 			}
 		}
 		for _, job := range jobs.in(f.messages) {
-			extra := len(job.receivers) - 5*len(f.workers) // the round of a job that waits behind others may time out
-			if job.outcome != messaging.StateRejected || extra < 0 || extra > 0 && n == 1 {
+			if job.outcome != messaging.StateRejected || len(job.receivers) != 5*len(f.workers) {
 				f.Fatalf("%v is %v after %d attempts, want it rejected after five at each worker", job, job.outcome, len(job.receivers))
 			}
 		}
@@ -79,15 +79,33 @@ func poisonJobsVisitEveryRouter(n int, traffic bool) func(*fixture) {
 
 func lacksOutcome(m *message) bool { return !m.hasOutcome }
 
-func jobFindsTheHealthyRouter(f *fixture) {
-	var healthy *bubble.Router
-	round := f.workerAtEachRouter(func(at *bubble.Router, _ *message) bool { return at != healthy })
-	s := f.newSender()
-	for _, healthy = range f.routers[len(f.routers)-6:] {
-		sendTo(s, 1, 100, f.source)
-		f.await(round, "the job for "+healthy.ID, func() bool { return len(s.backlog) == 0 && !slices.ContainsFunc(f.messages, lacksOutcome) })
-		if job := f.messages[len(f.messages)-1]; job.outcome != messaging.StateAccepted || len(job.receivers) > len(f.workers) {
-			f.Fatalf("%v is %v after %d attempts", job, job.outcome, len(job.receivers))
+func jobFindsTheHealthyRouter(outcome messaging.DeliveryState) func(*fixture) {
+	return func(f *fixture) {
+		var healthy *bubble.Router
+		round := f.workerAtEachRouter(outcome, func(at *bubble.Router, _ *message) bool { return at != healthy })
+		s := f.newSender()
+		for _, healthy = range f.routers[len(f.routers)-6:] {
+			sendTo(s, 1, 100, f.source)
+			f.await(round, "the job for "+healthy.ID, func() bool { return len(s.backlog) == 0 && !slices.ContainsFunc(f.messages, lacksOutcome) })
+			if job := f.messages[len(f.messages)-1]; job.outcome != messaging.StateAccepted || len(job.receivers) > len(f.workers) {
+				f.Fatalf("%v is %v after %d attempts", job, job.outcome, len(job.receivers))
+			}
 		}
 	}
+}
+
+// jobFindsItsRouterBehindAnother has a job that only one worker can do follow one that waits for a busy worker.
+func jobFindsItsRouterBehindAnother(f *fixture) {
+	var healthy *bubble.Router
+	busy := f.worker(site{router: f.routers[1]}, f.source, 0, 0)
+	round := f.workerAtEachRouter(deliveryFailed, func(at *bubble.Router, m *message) bool { return isPoison(m) || at != healthy })
+	s := f.newSender()
+	f.send(s, 1, 100, poisonous)
+	f.sleep(30 * time.Second) // by when it waits longest
+	for _, healthy = range f.routers[len(f.routers)-6:] {
+		sendTo(s, 1, 100, f.source)
+		f.await(round, "the job for "+healthy.ID, func() bool { return len(s.backlog) == 0 && !slices.ContainsFunc(f.messages[1:], lacksOutcome) })
+	}
+	busy.grant(1, false)
+	f.sleep(round)
 }

@@ -68,6 +68,9 @@ func TestRetries(t *testing.T) {
 		"NewWorker":       {newWorkerEndsThePause, patient},
 		"Bounded":         {failingJobsHoldTheirSenderBack, config.Address{Retry: retryPeriod, WaitingHighCount: 40, WaitingLowCount: 20}},
 		"BusyWorker":      {busyWorkerIsNotCharged, config.Address{}},
+		"Passing":         {refusedJobsPassEachOther, config.Address{}},
+		"LongRound":       {roundLastsWhileWorkersTakeTurns(deliveryFailed), config.Address{}},
+		"LongReleases":    {roundLastsWhileWorkersTakeTurns(messaging.Released), config.Address{}},
 		"LongJobs":        {poisonJobsEndAmongLongJobs(1, deliveryFailed), config.Address{}},
 		"LongJobsRelease": {poisonJobsEndAmongLongJobs(1, messaging.Released), config.Address{}},
 		"LongJobsPeriod":  {poisonJobsEndAmongLongJobs(3, deliveryFailed), patient},
@@ -228,6 +231,54 @@ func busyWorkerIsNotCharged(f *fixture) {
 	busy.grant(1, false)
 	f.sleep(3 * sweepInterval)
 	f.wantDoneOnce(job)
+}
+
+// Each of two workers refuses three jobs. Those of the one that stays busy go to the other, and the rest keep their order.
+func refusedJobsPassEachOther(f *fixture) {
+	firstAttempt := func(m *message) bool { return len(m.receivers) == 1 }
+	free, busy := f.failingWorker(f.far, 0, deliveryFailed, firstAttempt), f.failingWorker(f.far, 0, deliveryFailed, firstAttempt)
+	f.send(f.newSender(), 6, 100, traits{})
+	for _, w := range f.workers {
+		w.state = stopped
+		w.grant(3, false)
+		f.sleep(propagation)
+	}
+	for _, w := range f.workers {
+		w.state = working
+		w.step()
+	}
+	f.sleep(tick)
+	wantNext := func(w *worker, want []*message) {
+		had := len(w.received)
+		w.grant(len(want), false)
+		if f.sleep(tick); !slices.Equal(w.received[had:], want) {
+			f.Fatalf("%s got %v, want %v", w.name, w.received[had:], want)
+		}
+	}
+	wantNext(free, f.messages[3:5])
+	wantNext(busy, f.messages[:3])
+	wantNext(free, f.messages[5:])
+}
+
+// The workers become free one by one, which takes longer than the job waits for any of them.
+func roundLastsWhileWorkersTakeTurns(outcome messaging.DeliveryState) func(*fixture) {
+	return func(f *fixture) {
+		for i := range 8 {
+			f.failingWorker(f.far, 0, outcome, func(m *message) bool { return isPoison(m) && i < 7 }).grant(1, false)
+		}
+		s := f.newSender()
+		f.send(s, 8, 100, traits{}) // after its first job, a worker's release may be that of a prefetch
+		f.sleep(propagation)
+		job := f.send(s, 1, 100, poisonous)
+		for _, w := range f.workers {
+			w.grant(5, false)
+			f.sleep(sweepInterval)
+		}
+		f.wantDoneOnce(job)
+		if got := job.in(f.messages)[0].receivers; !slices.Equal(got, f.workers) {
+			f.Fatalf("%d attempts, want one at each of %d workers", len(got), len(f.workers))
+		}
+	}
 }
 
 // keepBusy attaches workers that fail a poison job at once, and gives them a backlog of long jobs behind n of those.

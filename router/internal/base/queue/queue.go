@@ -85,6 +85,12 @@ func (q *Queue[T]) Peek() *T {
 	return &l.items[l.head]
 }
 
+// Front returns the entries of the highest priority, which are valid until the queue changes. The queue must not be empty.
+func (q *Queue[T]) Front() []T {
+	l := &q.levels.of[q.Priority()]
+	return l.items[l.head:]
+}
+
 // Pop removes the first entry, and returns it. The queue must not be empty.
 func (q *Queue[T]) Pop() T {
 	priority := q.Priority()

@@ -78,8 +78,9 @@ func TestRetries(t *testing.T) {
 		"Prefetch":        {releasedPrefetchIsNotCharged, config.Address{}},
 		"HungPrefetch":    {prefetchOfAHungWorkerIsNotCharged, config.Address{UnsettledTimeout: time.Second}},
 		"Pollers":         {jobThatAllPollersReleaseEnds, config.Address{}},
-		"Batches":         {releasedBatchesEnd(6, 65), config.Address{}},
-		"BatchPeriod":     {releasedBatchesEnd(3, 70), config.Address{Retry: 40 * time.Second}},
+		"Batches":         {releasedBatchesEnd(6, 45, false), config.Address{}},
+		"BatchOverlap":    {releasedBatchesEnd(6, 4*45, true), config.Address{}},
+		"BatchPeriod":     {releasedBatchesEnd(3, 55, false), config.Address{Retry: 40 * time.Second}},
 		"BatchOutage":     {batchesOutlastAShortOutage, config.Address{}},
 		"OrderedPolls":    {jobThatFailsEachPollEnds, config.Address{SingleActive: true}},
 		"Vacancy":         {vacancyIsNoWorker, config.Address{}},
@@ -373,39 +374,48 @@ func jobThatAllPollersReleaseEnds(f *fixture) {
 	f.wantRejected(job, "used up its attempts")
 }
 
-// A worker attaches once a second, and releases all that it gets. With 20 failures for each job as the first of a batch, that
-// would take 120 polls for six.
-func releasedBatchesEnd(jobs, polls int) func(*fixture) {
+// A worker attaches once a second, and releases all that it gets. The first job takes 20 polls, and each other five more.
+// With overlap, the next worker is there before the release, so a round goes on to it and lasts up to four polls.
+func releasedBatchesEnd(jobs, polls int, overlap bool) func(*fixture) {
 	return func(f *fixture) {
 		w := f.worker(f.far, f.source, 0, 0)
 		all := f.send(f.newSender(), jobs, 100, traits{})
-		f.releaseBatches(w, polls, sweepInterval)
+		f.releaseBatches(w, polls, sweepInterval, overlap)
 		f.wantOutcomes(all, messaging.StateRejected)
 		f.wantGivenUp(all.count, "used up its attempts")
 	}
 }
 
-func (f *fixture) releaseBatches(w *worker, polls int, length time.Duration) {
+func (f *fixture) releaseBatches(w *worker, polls int, length time.Duration, overlap bool) {
+	release := func() {
+		for _, d := range w.pending {
+			w.answer(d, messaging.Released)
+		}
+		w.pending = nil
+		f.sleep(time.Millisecond)
+	}
 	for range polls {
+		if !overlap {
+			release()
+		}
 		next := f.worker(f.far, f.source, 0, time.Hour)
 		f.sleep(time.Millisecond)
+		release()
 		w.close()
 		w = next
 		w.grant(len(f.messages), false)
 		f.sleep(length)
 		w.grant(0, true)
 		f.sleep(time.Millisecond)
-		for _, d := range w.pending {
-			w.answer(d, messaging.Released)
-		}
 	}
+	release()
 }
 
 // Frequent polls do not use up a job's attempts sooner.
 func batchesOutlastAShortOutage(f *fixture) {
 	w := f.worker(f.far, f.source, 0, 0)
 	all := f.send(f.newSender(), 6, 100, traits{})
-	f.releaseBatches(w, 60, sweepInterval/4)
+	f.releaseBatches(w, 60, sweepInterval/4, false)
 	f.worker(f.far, f.source, 10, 0)
 	f.sleep(3 * sweepInterval)
 	f.wantDoneOnce(all)

@@ -2,21 +2,15 @@ package arch
 
 import (
 	"slices"
-	"strings"
 	"testing"
 )
 
 // routerGroups are the folders of router/internal, from below.
-var routerGroups = []string{"base", "addressing", "forwarding", "broker", "assembly"}
+var routerGroups = []string{"base", "addressing", "forwarding", "broker", "operations", "assembly"}
 
 // routerGroup returns the index of the group that dir belongs to, or -1.
 func routerGroup(dir string) int {
 	return slices.IndexFunc(routerGroups, func(group string) bool { return under(dir, "router/internal/"+group) })
-}
-
-// upwardImports are the imports of public packages through which a package depends on a higher group.
-var upwardImports = map[string]string{
-	"router/internal/forwarding/tap router/admission": "a tap wraps the handler of a connection",
 }
 
 // A package of router/internal depends only on its own group and those below, even through public packages.
@@ -30,12 +24,6 @@ func TestRouterGroupsAreLayered(t *testing.T) {
 			imports.add(f)
 		}
 	}
-	for edge := range upwardImports {
-		dir, imported, _ := strings.Cut(edge, " ")
-		if !slices.Contains(imports[dir], imported) {
-			t.Errorf("%s no longer imports %s; remove the exception", dir, imported)
-		}
-	}
 	for dir, direct := range imports {
 		if routerGroup(dir) < 0 {
 			continue
@@ -44,7 +32,7 @@ func TestRouterGroupsAreLayered(t *testing.T) {
 			above := slices.DeleteFunc(imports.closure([]string{imported}), func(other string) bool {
 				return routerGroup(other) <= routerGroup(dir)
 			})
-			if len(above) > 0 && upwardImports[dir+" "+imported] == "" {
+			if len(above) > 0 {
 				t.Errorf("%s imports %s, and so depends on a higher group: %v", dir, imported, above)
 			}
 		}

@@ -17,7 +17,7 @@ import (
 	"sluice/router/address"
 )
 
-// The protocol is that of router/internal/forwarding/tap.
+// The protocol is that of router/internal/operations/tap.
 const (
 	tapSource     = "_local/" + address.Protocol + "/tap"
 	tapCapability = "sluice.tap"

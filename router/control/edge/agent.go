@@ -16,7 +16,7 @@ import (
 	"sluice/router/internal/addressing/subscription"
 	"sluice/router/internal/base/lock"
 	"sluice/router/internal/base/quota"
-	"sluice/router/internal/forwarding/reattach"
+	"sluice/router/internal/operations/reattach"
 	"sluice/router/uplink"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"sluice/router/control/measure"
-	"sluice/router/internal/forwarding/drift"
+	"sluice/router/internal/operations/drift"
 )
 
 // driftedSettings finds the settings about which neighbours disagree.

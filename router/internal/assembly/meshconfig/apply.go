@@ -14,7 +14,7 @@ import (
 	"sluice/router/control/live"
 	"sluice/router/control/logging"
 	"sluice/router/internal/assembly/store"
-	"sluice/router/internal/forwarding/reattach"
+	"sluice/router/internal/operations/reattach"
 )
 
 // A Router is the parts of a router that a document concerns. It implements enroll.Configurable.

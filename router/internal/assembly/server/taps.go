@@ -5,7 +5,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
 	"sluice/router/control/policy"
-	"sluice/router/internal/forwarding/tap"
+	"sluice/router/internal/operations/tap"
 )
 
 func (s *Server) newTaps() *tap.Taps {

@@ -9,7 +9,7 @@ import (
 // Messages to a router. A message whose receivers are at another sluice router is
 // sent to that router by name: its address goes out behind a prefix that leads
 // there. The router takes the prefix off, and gives the message to receivers of its
-// own or returns it (returns.go).
+// own or returns it (credit_returns.go).
 
 // SendTo has the message sent to a router by name: to address, behind prefix. With credit, it
 // takes credit of the router. What the sender has written may not stand there: behind something

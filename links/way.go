@@ -30,7 +30,7 @@ type Way struct {
 	attach   func(*Sender) error
 	sharedAt int64 // when the first shared link was made; guarded by the connection's lock
 
-	// What has held an address back lately (bottleneck.go).
+	// What has held an address back lately (credit_bottleneck.go).
 	limit        atomic.Uint32
 	limitedUntil atomic.Int64
 
@@ -47,7 +47,7 @@ type Way struct {
 
 const (
 	// maxStreams is the most streams on one connection at a time; more wait on
-	// pending links (shortage.go).
+	// pending links (stream_link_shortage.go).
 	maxStreams = 2000
 	// otherSessions is how many sessions there are besides those of streams.
 	otherSessions = 12

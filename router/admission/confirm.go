@@ -13,7 +13,7 @@ import (
 	"sluice/router/routes"
 )
 
-// A client's messages wait until its new subscriptions are in force wherever they arrive (links/fence.go). Other
+// A client's messages wait until its new subscriptions are in force wherever they arrive (links/topic_fence.go). Other
 // routers would accept and discard an answer for a subscription that they have not heard of. That is not so for
 // other receivers: without them a message is released, or its sender has no credit.
 

@@ -98,7 +98,7 @@
 // A data message sets x-opt-qd.to to _topo/0/ID/$sluice.1/, one marker and the address. The marker is "+" with credit
 // and "-" without, or "*" and "=" respectively if the message was pre-settled at ingress. With nothing in flight, one
 // message of up to MostTrusted bytes needs no credit, and a burst needs none.
-// links/returns.go and links/attempts.go describe the outcomes.
+// links/credit_returns.go and links/job_attempts.go describe the outcomes.
 //
 // # Where this protocol does not apply
 //

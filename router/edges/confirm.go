@@ -12,7 +12,7 @@ import (
 	"sluice/router/qd"
 )
 
-// New subscriptions are confirmed in both directions of an edge connection (links/fence.go). Each question is
+// New subscriptions are confirmed in both directions of an edge connection (links/topic_fence.go). Each question is
 // an unsettled message, and its outcome is the answer. It follows the attaches, summaries and tracking
 // messages that it is about.
 

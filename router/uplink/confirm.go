@@ -13,7 +13,7 @@ import (
 	"sluice/router/qd"
 )
 
-// A client's messages wait until its new subscriptions are in force wherever they arrive (links/fence.go). Only the
+// A client's messages wait until its new subscriptions are in force wherever they arrive (links/topic_fence.go). Only the
 // interior router knows where that is. It is asked behind the proxies and summaries of the subscriptions.
 
 // confirmTime is how long the interior router may be silent. It is more than that one gives other routers.

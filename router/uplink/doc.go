@@ -25,7 +25,7 @@
 //
 // The interior router gives no credit per address on the anonymous link. So whatever shares it has an
 // address of its own here, with a window that outcomes reopen: each client beyond that gets replies
-// (clients.go), each target of an exchange, and each anonymous link of a client (forward/address_uplink.go).
+// (clients.go), each target of an exchange, and each anonymous link of a client (forward/edge_uplink.go).
 //
 // A client that attaches a link waits until the interior router has said whether its address
 // is a link route, for askPatience at most.

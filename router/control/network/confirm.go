@@ -13,7 +13,7 @@ import (
 	"sluice/router/internal/base/wire"
 )
 
-// A client's messages wait until its new subscriptions are in force wherever they arrive (links/fence.go). The
+// A client's messages wait until its new subscriptions are in force wherever they arrive (links/topic_fence.go). The
 // interior routers there are asked through the engine, and each of them asks its edge routers there.
 
 // A router says that it answers by the key confirmsPrefix + "ROUTER", which is like announcement.

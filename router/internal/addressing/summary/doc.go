@@ -23,7 +23,7 @@
 //	p.BASE64URL  one part
 //	n.NUMBER     the summary is complete with that many parts
 //
-// On an edge connection, the receiving end of the address's link sends a binary flow property (links/filters.go). It
+// On an edge connection, the receiving end of the address's link sends a binary flow property (links/filter.go). It
 // leaves out what only the peer's own receivers want.
 //
 //   - sluice.filter-parts needs the capability sluice.topics. It is a change: a list of complete (boolean), then pairs

@@ -5,7 +5,7 @@ import (
 	"sluice/amqp/messaging"
 )
 
-// Either end of an edge connection can ask the other to confirm new subscriptions (links/fence.go). The question is an
+// Either end of an edge connection can ask the other to confirm new subscriptions (links/topic_fence.go). The question is an
 // unsettled message, and its outcome is the answer.
 //
 // Announcements pass through the control plane of each router, so a message could overtake them. The questions are:

@@ -15,7 +15,7 @@ import (
 // Backpressure for memory between sluice routers.
 //
 // A router reads all that another one sends, since that includes the outcomes that free its memory. So it tells
-// the other in flow frames how much may come (offer.go), and the other applies that when it binds messages. The rest
+// the other in flow frames how much may come (memory_offer.go), and the other applies that when it binds messages. The rest
 // waits at its address, where it costs the senders their credit. An outlet with nothing under way may always take
 // one message, so routers never wait for each other.
 

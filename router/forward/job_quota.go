@@ -6,7 +6,7 @@ import (
 	"sluice/router/internal/forwarding/leftover"
 )
 
-// Receivers whose unsettled messages have reached their quota (links/kept.go).
+// Receivers whose unsettled messages have reached their quota (links/job_retained.go).
 
 // sweepQuotas finds receivers that have reached their quota, and offers messages to those whose quota may have
 // grown with the free memory. It reports whether there are any.

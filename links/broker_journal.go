@@ -17,11 +17,11 @@ import (
 // outcomes of the others.
 //
 // So every message is sent unsettled, and its bytes are recorded until its outcome arrives. After a
-// refusal the link is reattached (reattach.go) and the records are resent one at a time. The one
+// refusal the link is reattached (broker_reattach.go) and the records are resent one at a time. The one
 // that ends the link while it is alone on it is rejected with the broker's error.
 //
 // A resent message that the broker had stored already is a duplicate. To avoid that, a message that
-// is likely to be refused (suspects.go) waits for the outcomes of those before it.
+// is likely to be refused (broker_suspects.go) waits for the outcomes of those before it.
 //
 // A journal is guarded by the lock of the connection.
 type journal struct {

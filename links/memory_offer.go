@@ -10,7 +10,7 @@ import (
 	"sluice/buffers"
 )
 
-// An offer is the memoryLimits that this router sets for a neighbour (allowance.go). They follow the Holder of the
+// An offer is the memoryLimits that this router sets for a neighbour (memory_allowance.go). They follow the Holder of the
 // connection. Messages in transit wait for nothing here, so the limits of the routers that they go on to apply too.
 // It is guarded by the lock of the connection, but for what is atomic.
 type offer struct {

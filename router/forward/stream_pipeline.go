@@ -1,6 +1,6 @@
 package forward
 
-// What addresses contribute to the order between routers (links/order.go).
+// What addresses contribute to the order between routers (links/stream_pipeline.go).
 
 // onStreamLink reports whether the batch has come on a stream link. Its outcomes then have to wait for
 // the branches of an exchange: they let the sender's next message take another link.

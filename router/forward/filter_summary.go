@@ -8,7 +8,7 @@ import (
 
 // A summary is the OR of the filters of all receivers behind a router. Other routers apply it before
 // they send, so unwanted messages stay at their ingress. Without one they send everything, which is
-// always correct: the last router decides. This file tells summaries, and alternatives.go takes them.
+// always correct: the last router decides. This file tells summaries, and filter_alternatives.go takes them.
 
 // maxWholeEdgeSummary bounds the encoded bytes for an edge link that takes no parts.
 const maxWholeEdgeSummary = 8 << 10

@@ -42,7 +42,7 @@ type tuning struct {
 	gathering *gathering // nil until a message has forked
 
 	starvedUntil int64 // see NoteStarved
-	followers    int64 // deliveries that have taken the link's credit, and come on stream links (order.go)
+	followers    int64 // deliveries that have taken the link's credit, and come on stream links (stream_pipeline.go)
 
 	// The time from arrival to outcome.
 	minDelay int64

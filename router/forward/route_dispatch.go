@@ -13,8 +13,8 @@ import (
 //
 //	anonymous.go  the address that a message names
 //	spread.go     the bindings of an exchange
-//	publish.go    the subscriptions to a topic
-//	publish_implicit.go
+//	topic_publish.go    the subscriptions to a topic
+//	topic_publish_implicit.go
 //	              the JMS subscriptions to an address without a section
 //	fallback.go   the twin of an address without receivers
 type dispatcher struct {
@@ -78,7 +78,7 @@ type optionalResolvers struct{ current atomic.Pointer[resolverSet] }
 type resolverSet struct {
 	spread   *Spread
 	implicit *implicitTopic
-	// Messages wait to be published, and later ones must not overtake them (publish_backlog.go).
+	// Messages wait to be published, and later ones must not overtake them (topic_publish_backlog.go).
 	backlogs *publishBacklogs
 }
 

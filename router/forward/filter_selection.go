@@ -18,7 +18,7 @@ type selection struct {
 // A filterIndex has each destination in one of its parts. A copy is a snapshot.
 type filterIndex struct {
 	filtered, plain *filter.Set[*Destination]
-	slow            *filter.Set[*Destination] // in place of filtered for some (slow_filters.go)
+	slow            *filter.Set[*Destination] // in place of filtered for some (filter_slow.go)
 	slowDests       *filter.Set[*Destination] // these, once each and without filters
 }
 

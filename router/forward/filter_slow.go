@@ -14,7 +14,7 @@ import (
 // waited for slowFilterDelay. A receiver misses these messages, like a shared subscription. A summary only saves
 // traffic, so its router gets them all, and no patience is needed for that.
 //
-// The same holds for the filters of shared subscriptions where messages wait to be published (publish_backlog.go).
+// The same holds for the filters of shared subscriptions where messages wait to be published (topic_publish_backlog.go).
 //
 // Filters stay slow until they have not been left out for as long as the patience.
 

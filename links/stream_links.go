@@ -10,7 +10,7 @@ import (
 
 // The stream links of a Way.
 //
-// A link carries one pipeline at a time (order.go). Its messages do not wait for each other's outcomes and
+// A link carries one pipeline at a time (stream_pipeline.go). Its messages do not wait for each other's outcomes and
 // need no attach, and one session window covers the path whatever their size. A stalled stream blocks only
 // what it would block on the sender's own link.
 

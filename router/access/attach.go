@@ -10,13 +10,14 @@ import (
 	"sluice/router/qd"
 )
 
-// unbounded is the number of links that stands for any number.
+// unbounded is the link limit that means "no limit".
 const unbounded = math.MaxInt32
 
 var errLinkLimit = amqp.Errorf(amqp.CondResourceLimitExceeded, "link disallowed by local policy")
 
-// Attach calls Decide for everything that a link asks for, and resolves the address of its terminus at the router.
-// Links returns how many others the peer has in the same direction.
+// Attach decides whether the peer may attach a link. It calls Decide for everything that the attach asks for, and resolves
+// the address of the terminus at the router's end. The links function returns how many other links the peer has in the same
+// direction.
 func (p Principal) Attach(a *frames.Attach, links func() int) Verdict {
 	sends := a.Role == amqp.RoleSender
 	if limit := p.linkLimit(sends); limit < unbounded && links() >= limit {
@@ -55,7 +56,7 @@ func (p Principal) linkLimit(sends bool) int {
 
 // A terminus is a source or a target.
 type terminus struct {
-	use, route     Action // for its address, and for the one in its node properties
+	use, route     Action // the actions to check for the address, and for the address in nodeProperties
 	address        string
 	dynamic        bool
 	nodeProperties []byte
@@ -77,8 +78,9 @@ func (p Principal) decideTerminus(t terminus) Verdict {
 	return forLink(p.Decide(t.use, t.address))
 }
 
-// decideNode decides about a dynamic terminus. If its properties have an address, a link route may lead to a broker,
-// which makes the node and also sees the address of the terminus.
+// decideNode decides whether the peer may attach to a dynamic terminus. If the node properties contain an address, a link
+// route may lead to a broker, which creates the node and also sees the address of the terminus. Both addresses are then
+// checked.
 func (p Principal) decideNode(t terminus) Verdict {
 	node := p.Decide(createNode, t.address)
 	if node.Err != nil || len(t.nodeProperties) == 0 {
@@ -97,8 +99,8 @@ func (p Principal) decideNode(t terminus) Verdict {
 	return forLink(p.Decide(t.use, t.address))
 }
 
-// ResolveNode returns the properties of a dynamic node that Attach has allowed, with the full name of their address.
-// If that fails it returns none, so that no link route applies.
+// ResolveNode returns the properties of a dynamic node that Attach has allowed, with the address in them replaced by its
+// full name. If that fails, it returns nil, so that no link route applies.
 func (p Principal) ResolveNode(properties []byte) []byte {
 	text, full, refusal := p.confine(routeSourceNode, qd.NodeAddress(properties))
 	if refusal == nil && full == text {
@@ -118,7 +120,7 @@ func (p Principal) ResolveNode(properties []byte) []byte {
 	return resolved
 }
 
-// forLink words a group's refusal of a link as Qpid Dispatch does.
+// forLink replaces an unauthorized-access error in v by the error with which Qpid Dispatch refuses a link.
 func forLink(v Verdict) Verdict {
 	if v.Err != nil && v.Err.Condition == amqp.CondUnauthorizedAccess {
 		v.Err = errLink

@@ -34,7 +34,7 @@ func (r *Rights) May(sends bool, text string) bool {
 // Deprecated: Use [Principal.Decide].
 func (r *Rights) Send(to []byte) *amqp.Error { return r.decide(Send, string(to)) }
 
-// SendIn decides about the phase of such a message.
+// SendIn decides about the phase of a message on an anonymous link.
 //
 // Deprecated: Use [Principal.Decide].
 func (r *Rights) SendIn(phase byte) *amqp.Error { return r.decide(SetPhase, string(phase)) }

@@ -29,7 +29,8 @@ func unauthorized(format string, args ...any) *amqp.Error {
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, format, args...)
 }
 
-// groupNeeds names the setting for a link without an address. Libraries attach such links by themselves.
+// groupNeeds returns the refusal of a link without an address. The text names the missing setting, because client libraries
+// attach such links without the application asking for them.
 func groupNeeds(setting string) *amqp.Error {
 	return unauthorized("link disallowed by local policy: the user's group needs %s", setting)
 }
@@ -108,7 +109,8 @@ func (r *Rights) mayUseCapability(c amqp.Symbol) bool {
 	return r.Waypoint || !qd.IsWaypoint(c)
 }
 
-// maySetPhase decides about a message that would bypass a waypoint, or go only to fallback receivers.
+// maySetPhase reports whether a message may have the given phase. Any phase but the default needs a permission, because the
+// message would bypass a waypoint, or go only to fallback receivers.
 func (r *Rights) maySetPhase(phase string) bool {
 	if phase == string(address.PhaseFallback) {
 		return r.Fallback
@@ -121,7 +123,8 @@ func (p Principal) mayName(user string) bool {
 	return isOwn || p.Rights.Proxy
 }
 
-// checkServing gives a broker only what it could get by attaching to the address itself.
+// checkServing returns the refusal for a broker that may not serve an address, or nil if allowed is true. A broker may serve
+// only addresses to which it could attach itself. The attribute is the group setting that the refusal names.
 func checkServing(allowed bool, text, attribute string) *amqp.Error {
 	if allowed {
 		return nil

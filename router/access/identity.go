@@ -30,8 +30,8 @@ func (p PeerIDs) Check(id, user string) *amqp.Error {
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, "the ID %.128q is not allowed for user %.128q; use another ID, or add it to peerIds in the router's configuration", id, user)
 }
 
-// checkEdgeID decides whether the peer may receive what is addressed to the edge router id, which
-// includes the replies to all its clients.
+// checkEdgeID decides whether the peer may receive the messages addressed to the edge router id, which include the replies
+// to all clients of that router.
 func (r *Rights) checkEdgeID(id string) *amqp.Error {
 	if r.TenantVhost && id != r.User && !r.Sources.namesEdge(id) {
 		return unauthorized("user %.128q is in a tenant, so its edge router needs that name as its ID, or _edge/%.128s in the sources of its group", r.User, id)
@@ -50,7 +50,7 @@ func (r *Rights) forEdgeRouters() (named bool) {
 	return named
 }
 
-// namesEdge reports whether an item that begins with _edge/ includes an edge router.
+// namesEdge reports whether an item of n that begins with _edge/ matches the edge router id.
 func (n *Names) namesEdge(id string) bool {
 	if n == nil {
 		return false

@@ -7,7 +7,7 @@ import (
 	"sluice/amqp"
 )
 
-// A Principal is a peer as access decisions see it. The zero value is unrestricted.
+// A Principal holds the facts about a peer on which access decisions are based. The zero value is unrestricted.
 type Principal struct {
 	User   string
 	Rights *Rights // nil if no group restricts it
@@ -17,20 +17,20 @@ type Principal struct {
 // An Action is something that a peer asks for.
 type Action uint8
 
-// The comments say what the text of a decision is. Actions without a comment have none.
+// The comment on each action describes the text argument of Decide. Actions without a comment take no text.
 const (
 	Send             Action = iota // an address, as the peer writes it
-	Receive                        // likewise
+	Receive                        // an address, as the peer writes it
 	Subscribe                      // a topic or a valid pattern
-	SubscribeShared                // likewise
+	SubscribeShared                // a topic or a valid pattern
 	SetPhase                       // the phase in a message annotation
 	NameUser                       // the user-id of a message; empty if it cannot be read
-	RelayUser                      // likewise, on a link that an edge router routes
+	RelayUser                      // as for NameUser, but on a link that an edge router routes
 	ServeSenders                   // the full name of an address whose messages go to the peer, a broker
-	ServeReceivers                 // the full name of an address whose messages come from it
+	ServeReceivers                 // the full name of an address whose messages come from the peer, a broker
 	ClaimEdge                      // the ID of the edge router that the peer claims to be
 	Tap                            // an address or a valid pattern
-	TapWithoutPolicy               // likewise, at a router that has no policy
+	TapWithoutPolicy               // an address or a valid pattern, at a router that has no policy
 	ChangeRouter
 	CloseConnection
 	CreateLinkRoute
@@ -39,8 +39,8 @@ const (
 	sendAnonymously
 	transact
 	createNode      // the address in a dynamic terminus, usually empty
-	routeTargetNode // the address by which a dynamic terminus is link-routed
-	routeSourceNode // likewise
+	routeTargetNode // the address by which a dynamic target is link-routed
+	routeSourceNode // the address by which a dynamic source is link-routed
 	useCapability   // a capability of a terminus
 )
 
@@ -48,13 +48,14 @@ const (
 type Verdict struct {
 	Address string      // the full name, if the action is on an address and is allowed
 	Err     *amqp.Error // nil if the action is allowed
-	Rule    string      // the group or tenant that refuses it
+	Rule    string      // the group or tenant that refuses the action
 }
 
-// Decide resolves the text of an action, or refuses the action. The verdict's Address may share memory with text.
+// Decide allows or refuses an action. If the text of an allowed action is an address, the verdict has its full name, which
+// may share memory with text.
 func (p Principal) Decide(action Action, text string) Verdict {
 	own, full, tenantErr := p.confine(action, text)
-	if tenantErr == nil || action == Send || action == Receive { // for these, the policy counts what both refuse
+	if tenantErr == nil || action == Send || action == Receive { // if group and tenant both refuse these, the policy counts it
 		if err := p.checkRights(action, own); err != nil {
 			return p.refusedByGroup(err)
 		}

@@ -6,9 +6,9 @@ import (
 	"sluice/router/address"
 )
 
-// MayServe reports whether the peer may send to, or else receive from, some address that a link route matches.
-// tenant begins all addresses of the peer. It compares only the words before the first wildcard, and so errs
-// towards true: Principal.Decide decides about each link.
+// MayServe reports whether the peer may send to (if sends is true) or receive from some address that a link route matches.
+// The tenant is the prefix of all addresses of the peer. MayServe compares only the words before the first wildcard, and so
+// errs towards true: Principal.Decide makes the exact decision for each link.
 func (r *Rights) MayServe(sends bool, tenant string, route address.Pattern) bool {
 	if r == nil {
 		return true
@@ -25,7 +25,8 @@ func (r *Rights) MayServe(sends bool, tenant string, route address.Pattern) bool
 	}, "")
 }
 
-// anyHead reports whether f holds for the fixed beginning of some item. A complete word ends with a separator.
+// anyHead reports whether f returns true for the head of some item, which is its literal prefix before any wildcard. If the
+// last word of a head is complete, the head ends with a separator.
 func (n *Names) anyHead(user string, f func(head string) bool) (found bool) {
 	if n == nil {
 		return false
@@ -72,7 +73,7 @@ func patternHead(pattern string) (head string) {
 	return head
 }
 
-// normalized has one slash for each run of separators, and none at the beginning.
+// normalized returns text with each sequence of separators replaced by one slash, and without leading separators.
 func normalized(text string) string {
 	var b []byte
 	for i := range len(text) {

@@ -23,8 +23,8 @@ func TenantPrefix(vhost string) (string, *amqp.Error) {
 	return vhost + "/", nil
 }
 
-// confine lists what a tenant may do, and refuses everything else. It returns the text as the tenant and its
-// groups write it, and as the rest of the mesh does.
+// confine restricts a tenant to the actions listed here, and refuses all others. It returns two forms of text: own, as the
+// tenant and its groups write it, and full, as the rest of the mesh knows it.
 func (p Principal) confine(action Action, text string) (own, full string, err *amqp.Error) {
 	if p.Tenant == "" {
 		return text, text, nil
@@ -60,7 +60,7 @@ func (p Principal) qualify(action Action, text string) (string, *amqp.Error) {
 		return "", nil
 	}
 	name := address.Parse(text, address.Identity{})
-	if !reservedname.Routable(name) { // under a full name, anybody could pose as a service
+	if !reservedname.Routable(name) { // with the tenant's prefix on such a name, any client could pose as a service
 		if p.mayUseInsideRouter(action, text) {
 			return text, nil
 		}
@@ -78,8 +78,9 @@ var (
 	routersOwnName   = regexp.MustCompile(`\$|/_|/(qdhello|qdrouter|qdrouter\.ma)[./]*$`) // services, uplinks and the routing protocol
 )
 
-// mayUseInsideRouter decides about names that are common to all tenants. No tenant receives from them, so what a
-// client of a multiTenant listener sends there, as Qpid Dispatch allows, reaches only the operator's applications.
+// mayUseInsideRouter reports whether a tenant may use a router-internal name, which is common to all tenants. No tenant can
+// receive from such a name. So a message that a client of a multiTenant listener sends there, as Qpid Dispatch allows,
+// reaches only the operator's applications.
 func (p Principal) mayUseInsideRouter(action Action, text string) bool {
 	if address.IsReply(text) {
 		return action == Send || action == createNode
@@ -89,7 +90,7 @@ func (p Principal) mayUseInsideRouter(action Action, text string) bool {
 	return action == Send && onlyAtListener && nameInsideRouter.MatchString(name) && !routersOwnName.MatchString(name)
 }
 
-// ambiguous refuses an address whose full name other routers would take for another one.
+// ambiguous returns the refusal of an address whose full name other routers would read as a different address.
 func (p Principal) ambiguous(text string) *amqp.Error {
 	plain := address.Trim(text)
 	for plain != "" && address.Trim(p.Tenant+plain) != p.Tenant+plain {

@@ -8,11 +8,11 @@ import (
 	"sluice/router/internal/addressing/subscription"
 )
 
-// anyWord stands for what a wildcard matches. No rule and no user has this word.
+// anyWord is a random word that stands in for the words that a wildcard matches. It occurs in no rule and no user name.
 var anyWord = rand.Text()
 
-// checkPattern decides about a subscription to a topic or a valid pattern. The peer must be allowed to
-// receive from all that the pattern can match.
+// checkPattern decides about a subscription to a topic or a valid pattern. The peer must be allowed to receive from every
+// address that the pattern can match.
 func (r *Rights) checkPattern(pattern string, shared bool) *amqp.Error {
 	switch {
 	case shared && r.NoSharedSubscriptions:

@@ -34,8 +34,8 @@ func (c *Connection) MayServe(peerSends bool, route address.Pattern) bool {
 	return p == nil || p.Rights.MayServe(peerSends, p.Tenant, route)
 }
 
-// Authorize implements containers.Authorizer: an auto-link or link route gives the peer only what
-// it could get by attaching to the address itself.
+// Authorize implements containers.Authorizer. An auto-link or link route may use an address only if the peer could attach to
+// that address itself.
 func (c *Connection) Authorize(peerSends bool, text string) *amqp.Error {
 	p, action := c.principal.Load(), access.ServeSenders
 	if p == nil {
@@ -50,7 +50,7 @@ func (c *Connection) Authorize(peerSends bool, text string) *amqp.Error {
 // decideLink decides about an attach, given the subscription that it asks for, if any.
 func decideLink(p access.Principal, a *frames.Attach, s *subscription.Spec, links func() int) access.Verdict {
 	asked := a
-	if s != nil { // rights are about its topics
+	if s != nil { // the rights apply to the topics of a subscription
 		asked = withAddress(a, Tenant(p.Tenant).visible(s))
 	}
 	v := p.Attach(asked, links)
@@ -60,7 +60,8 @@ func decideLink(p access.Principal, a *frames.Attach, s *subscription.Spec, link
 	return v
 }
 
-// withAddress returns a, or a copy of it whose terminus at the router has another address.
+// withAddress returns an attach whose terminus at the router's end has the address text: a itself if it already has,
+// otherwise a copy.
 func withAddress(a *frames.Attach, text string) *frames.Attach {
 	if wanted(a) == text {
 		return a
@@ -93,7 +94,7 @@ func withResolvedNode(p access.Principal, a *frames.Attach) *frames.Attach {
 	return &b
 }
 
-// decideSubscription decides about all that a valid subscription can match.
+// decideSubscription decides whether p may receive from every address that a valid subscription can match.
 func decideSubscription(p access.Principal, s *subscription.Spec) access.Verdict {
 	action := access.Subscribe
 	if s.Share != "" {
@@ -115,8 +116,9 @@ func (c *Connection) decideTo(to []byte) (renamed string, refusal *amqp.Error) {
 	return v.Address, nil
 }
 
-// checkUserID decides about the user-id of a message; nil stands for one that is unknown. Routed says that it takes
-// a link route, on which only an edge router knows the users of its clients.
+// checkUserID decides whether the peer may send a message with the given user-id, which is nil if it is unknown. The routed
+// flag says that the message takes a link route. On such a link, an edge router may name other users, because only it knows
+// the users of its clients.
 func (c *Connection) checkUserID(id []byte, routed bool) *amqp.Error {
 	action := access.NameUser
 	if routed && c.peer.Class() == links.EdgeUplink {
@@ -125,10 +127,11 @@ func (c *Connection) checkUserID(id []byte, routed bool) *amqp.Error {
 	return c.Principal().Decide(action, borrow(id)).Err
 }
 
-// borrow spares a decision about a message an allocation. The string must not be kept.
+// borrow returns b as a string without copying it, which saves an allocation for each message. The string must not be kept.
 func borrow(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// denyLink counts a link that v refuses, and returns the error for the peer.
+// denyLink records the verdict that refuses a link for TakeRule, and returns the error for the peer. It calls OnDenied if
+// the refusal comes from the peer's group.
 func (c *Connection) denyLink(peer amqp.Role, v access.Verdict) *amqp.Error {
 	c.denial = v
 	if c.OnDenied != nil && c.isGroup(v.Rule) {
@@ -139,7 +142,8 @@ func (c *Connection) denyLink(peer amqp.Role, v access.Verdict) *amqp.Error {
 
 func (c *Connection) isGroup(rule string) bool { return c.Rights != nil && rule == c.Rights.By }
 
-// TakeRule returns the access rule behind a refusal that is being reported, or "". ByGroup is false for a tenant's.
+// TakeRule returns the access rule behind a refusal that is being reported, or "", and clears the recorded verdict. The
+// result byGroup is true for the rule of a group, and false for that of a tenant.
 func (c *Connection) TakeRule(r transport.Refusal) (rule string, byGroup bool) {
 	v := c.denial
 	c.denial = access.Verdict{}
@@ -152,8 +156,8 @@ func (c *Connection) TakeRule(r transport.Refusal) (rule string, byGroup bool) {
 	return "", false
 }
 
-// reauthorize checks a link that the router has opened against the current rights. Stream links to
-// an edge router have no address of their own: they serve links that it has attached.
+// reauthorize checks a link that the router has opened against the current rights. The links that carry streamed messages to
+// an edge router are not checked: they have no address of their own, and serve links that the edge router has attached.
 func (c *Connection) reauthorize(l transport.Link) *amqp.Error {
 	autoLink := c.peer.Class() == links.Endpoint
 	switch l := l.(type) {
@@ -194,7 +198,7 @@ func (c *Connection) mayReceive(text string) bool {
 	return c.Principal().Decide(access.Receive, text).Err == nil
 }
 
-// reportLocal reports the requests in batch that are for this router's management.
+// reportLocal calls Router.LocalRequest for each complete request in batch that is addressed to this router's management.
 func (g *guard) reportLocal(r *links.Receiver, batch []*links.Delivery) {
 	for _, d := range batch {
 		if g.requests(d) && d.Complete() && g.staysHere(r, d) {

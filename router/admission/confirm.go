@@ -13,21 +13,22 @@ import (
 	"sluice/router/routes"
 )
 
-// A client's messages wait until its new subscriptions are in force wherever they arrive (links/topic_fence.go). Other
-// routers would accept and discard an answer for a subscription that they have not heard of. That is not so for
-// other receivers: without them a message is released, or its sender has no credit.
+// A client's messages wait until its new subscriptions are in force at every router that the messages reach
+// (links/topic_fence.go). Otherwise a router that does not know the subscription yet would accept and discard a reply
+// published to it. Other receivers need no such wait: while they are unknown, a message is released, or its sender has no
+// credit.
 
 // confirmer is the links.Confirmer of a client. It is guarded by the connection's lock.
 type confirmer struct {
 	router *Router
 	tenant Tenant
-	latest *lookup // nil once it is answered; answers come in order
+	latest *lookup // the most recent lookup; nil once it is answered (answers come in order)
 }
 
-// A lookup is a subscription of which an edge router asks whether it is a link route.
+// A lookup is an edge router's pending question whether the source of a subscription is link-routed.
 type lookup struct {
 	behind []func()
-	until  int64 // clock.Now from which on it counts as withdrawn
+	until  int64 // the time (clock.Now) at which the lookup counts as withdrawn
 }
 
 // lookupTime is how long a lookup holds up the confirmation of later subscriptions.
@@ -54,7 +55,8 @@ func (c *Client) confirms() bool {
 	return c.router.Confirm != nil && !c.peer.Router && !c.peer.Private && !c.peer.Broker
 }
 
-// subscribed hears of each link on which the peer receives, when it has joined its address.
+// subscribed is called for each outgoing link to the peer, once the link has joined its address. If the link is a
+// subscription or its address is multicast, the peer's later messages wait for confirmation.
 func (c *Client) subscribed(s *links.Sender) {
 	name, _ := address.ParseKey(s.Info().Key)
 	if !c.confirms() || name.Class != address.Mobile {
@@ -66,8 +68,8 @@ func (c *Client) subscribed(s *links.Sender) {
 	}
 }
 
-// subscribing is for a client of an edge router that sends without waiting for the answer to its attach. If r is
-// a subscription, its later messages wait until q has been answered.
+// subscribing covers a client of an edge router that sends without waiting for the answer to its attach. If r is a
+// subscription, the client's later messages wait until the link route lookup q has been answered.
 func (c *Client) subscribing(r *Request, q *routes.Attach) {
 	if !c.confirms() || !c.router.Identity.Edge || r.Role != amqp.RoleReceiver {
 		return
@@ -77,7 +79,7 @@ func (c *Client) subscribing(r *Request, q *routes.Attach) {
 		return
 	}
 	now := r.Endpoint.Conn().Now
-	if r.subscription != nil && !r.subscription.routable { // it is attached at once, ahead of earlier ones
+	if r.subscription != nil && !r.subscription.routable { // it is attached at once, ahead of earlier lookups
 		if l := c.confirmer.latest; l != nil && now >= l.until {
 			c.confirmer.latest = nil
 		}

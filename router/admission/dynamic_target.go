@@ -9,11 +9,12 @@ import (
 	"sluice/router/forward"
 )
 
-// dynamicPrefix begins the name of a dynamic target that is not a temporary destination, after its tenant.
+// dynamicPrefix begins the name of a dynamic target that is not a temporary destination. A tenant's prefix comes before it.
 const dynamicPrefix = "_$temp."
 
-// resolveTarget is resolve for a sender. The router has chosen the name of a dynamic target, so no section can be
-// expected to name it: it is balanced where the default is unavailable.
+// resolveTarget calls resolve for the target of an incoming link. The router chooses the name of a dynamic target, so no
+// address section can be expected to match it. If the default distribution is unavailable, such a target is therefore
+// balanced instead.
 func (c *Client) resolveTarget(t *messaging.Target, capabilities []amqp.Symbol) (*forward.Address, string, *amqp.Error) {
 	if t.Dynamic {
 		name := address.Parse(t.Address, c.router.Identity)

@@ -8,23 +8,24 @@ import (
 	"sluice/router/forward"
 )
 
-// Replies to a client at an edge router have an address of their own where they enter the network,
-// which counts what that client has not taken (forward/replies.go). So one that reads nothing keeps
-// nobody else waiting. The address takes the path of its edge router, and goes when it is not used.
+// Replies to a client of an edge router get an Address of their own at the router where they enter the network. That Address
+// counts the replies that the client has not taken (forward/replies.go), so a client that does not read delays no other
+// client. It has the same next hop as the client's edge router, and is removed when it is not used.
 
-// edgeClient returns that address, if text names such a client and there is a path; nil otherwise.
+// edgeClient returns the Address for replies to the edge router's client that text names. It returns nil if text is not such
+// a reply address, or if there is no path to the edge router.
 func (rt *Router) edgeClient(text string) *forward.Address {
 	name, ok := address.Single(text)
 	if !ok || name.Class != address.Edge || !name.IsReply() {
 		return nil
 	}
 	if a := rt.Table.Find(name); a != nil {
-		a.Visit() // first, so that it does not end between here and its use
+		a.Visit() // first, so that the address does not expire before the caller uses it
 	}
 	return rt.follow(name, rt.edgeHop(name))
 }
 
-// edgeHop leads to the client's edge router; nil if nothing does.
+// edgeHop returns the next hop towards the client's edge router, or nil if there is none.
 func (rt *Router) edgeHop(client address.Address) *links.Hop {
 	id, _, _ := strings.Cut(client.Text, "/")
 	if edge := rt.Table.Find(address.Address{Class: address.Edge, Text: id}); edge != nil {
@@ -53,8 +54,8 @@ func (rt *Router) follow(name address.Address, hop *links.Hop) (led *forward.Add
 	return led
 }
 
-// Reroute has a follow a change of path, if it is the address of a client at an edge router. It is
-// called once a second, and with stopped when the router has ended.
+// Reroute updates the next hop of a after a change of path, if a is the reply address of an edge router's client. It is
+// called once a second, and with stopped set when the router has ended.
 func (rt *Router) Reroute(a *forward.Address, stopped bool) {
 	if !a.Visited() {
 		return

@@ -19,8 +19,9 @@ func (r *Request) shared() bool { return r.subscription != nil && r.subscription
 // filtered reports whether filters apply to this receiver of a.
 func (r *Request) filtered(a *forward.Address) bool { return r.shared() || a.AppliesFilters() }
 
-// filters returns what is applied of a receiver's filters, and echoed. The address decides, not the
-// configuration: it keeps its distribution over a reload for as long as it is in use.
+// filters returns the filters of a receiver that the router applies, and the filter set that it echoes in its attach. The
+// result depends on the Address and not on the configuration, because an Address keeps its distribution across a reload for
+// as long as it is in use.
 func (c *Client) filters(r *Request, a *forward.Address) (filter.Request, *amqp.Error) {
 	if len(r.Source.Filter) == 0 {
 		return filter.Request{}, nil
@@ -84,7 +85,7 @@ func (g *guard) SummaryFor(r *links.Receiver, maxBytes int) []byte {
 	return nil
 }
 
-// SummaryFeed is the same for a summary in parts.
+// SummaryFeed is like SummaryFor, for a summary that is sent in parts.
 func (g *guard) SummaryFeed(r *links.Receiver) links.SummaryFeed {
 	if a, ok := g.Forwarder.(*forward.Address); ok {
 		return a.SummaryFeed(r)

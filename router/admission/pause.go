@@ -43,7 +43,7 @@ func (c *Client) awaitsResume(r *Request) bool {
 	return true
 }
 
-// pauses is forward.Anonymous.Pauses.
+// pauses implements the interface of the field forward.Anonymous.Pauses.
 type pauses struct{ router *Router }
 
 func (p pauses) Any() bool { return p.router.Table.Changes().AnyPaused() }

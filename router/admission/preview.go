@@ -11,10 +11,11 @@ import (
 	"sluice/router/internal/addressing/reserved"
 )
 
-// A previewer looks up addresses for a trace, by the same code as for messages, but makes and wakes none.
+// A previewer looks up addresses for a trace. It uses the same code as messages do, but neither creates nor wakes an
+// address.
 type previewer struct{ rt *Router }
 
-// Preview returns the lookups for a trace.
+// Preview returns a previewer, which looks up addresses for a trace without side effects.
 func (rt *Router) Preview() previewer {
 	return previewer{&Router{Identity: rt.Identity, Table: rt.Table, Treatment: rt.Treatment, Meshed: rt.Meshed, previews: true}}
 }
@@ -71,7 +72,8 @@ func previewSubscription(p access.Principal, s *subscriptionRequest) access.Verd
 	return decideSubscription(p, &s.Spec)
 }
 
-// CheckSubscription reports whether source is a wildcard or shared subscription, and why a client would be refused it.
+// CheckSubscription reports whether source is a wildcard or shared subscription, and returns the error with which a client's
+// attach to it would be refused.
 //
 // Deprecated: Use [Router.PreviewLink].
 func (rt *Router) CheckSubscription(rights *access.Rights, tenant Tenant, source string) (is bool, refusal *amqp.Error) {

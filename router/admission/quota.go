@@ -7,10 +7,10 @@ import (
 	"sluice/router/internal/base/quota"
 )
 
-// announcedKeyBytes is what an announcement takes besides the key.
+// announcedKeyBytes is the size of an address announcement without the address key.
 const announcedKeyBytes = 7
 
-// charge counts a link to an address for the totals that it takes from, until it has ended, or refuses it.
+// charge counts a link to a against the router's quotas until the link ends. It returns a refusal if a quota is exhausted.
 func (c *Client) charge(r *Request, a *forward.Address) *amqp.Error {
 	claim, counts := c.claim(r, a)
 	if !counts {
@@ -27,8 +27,9 @@ func (c *Client) charge(r *Request, a *forward.Address) *amqp.Error {
 		r.Endpoint.OnGone(release)
 		return nil
 	}
-	// The links of an edge router must not use up its share for messages, or its light clients would wait for good.
-	holder, bytes := r.Endpoint.Conn().Holder(), claim.Cost[quota.SubscriptionBytes] // which the address charges
+	// The links of an edge router must not use up its connection's memory share for messages, or even its clients with few
+	// links would wait forever. So their bytes are reserved instead of charged.
+	holder, bytes := r.Endpoint.Conn().Holder(), claim.Cost[quota.SubscriptionBytes] // the address charges these
 	holder.Charge(-bytes)
 	holder.Reserve(bytes)
 	r.Endpoint.Reserve(func() {
@@ -39,10 +40,10 @@ func (c *Client) charge(r *Request, a *forward.Address) *amqp.Error {
 	return nil
 }
 
-// claim returns what a link takes, and whether that is from any total here or at the interior router.
+// claim returns the cost of a link, and reports whether it counts against any quota, here or at the interior router.
 func (c *Client) claim(r *Request, a *forward.Address) (claim quota.Claim, counts bool) {
 	rt, sends, mobile := c.router, r.Role == amqp.RoleSender, address.Class(a.Key[0]) == address.Mobile
-	if rt.Quota == nil || c.peer.Private || r.Endpoint == nil { // the last is the link of a commit
+	if rt.Quota == nil || c.peer.Private || r.Endpoint == nil { // the link of a commit has no Endpoint
 		return claim, false
 	}
 	claim.Item = quota.Item{Key: a.Key, Sends: sends}

@@ -10,12 +10,13 @@ import (
 	"sluice/router/forward"
 )
 
-// A requester's router may be unreachable for a moment, or gone for good with all its clients. A service's connection
-// waits for it for replyWait, and then not again within replyWaitPeriod, so many late replies cost it one wait.
+// A requester's router may be unreachable for a moment, or gone for good with all its clients. A service's connection waits
+// up to replyWait for that router, and then does not wait again within replyWaitPeriod, so many late replies cost only one
+// wait.
 const (
 	replyWait       = 5 * time.Second
 	replyWaitPeriod = time.Minute
-	// maxUnreachable is how many such routers a connection remembers.
+	// maxUnreachable is how many unreachable routers a connection remembers.
 	maxUnreachable = 64
 )
 
@@ -23,12 +24,13 @@ const (
 type remoteReply struct {
 	*forward.Address
 	client *Client
-	router string    // the address without its last part
-	since  time.Time // when the router was found unreachable; zero if it is not
+	router string    // the reply address without its last part, which identifies the router
+	since  time.Time // when the router was found unreachable; zero while it is reachable
 	timer  transport.Timer
 }
 
-// withReplyWait returns to, or a remoteReply before it if text is such an address.
+// withReplyWait returns the forwarder for a link with the target text. That is a remoteReply that wraps to if text is a
+// reply address at another router, and otherwise to itself.
 func (c *Client) withReplyWait(to *forward.Address, text string) links.Forwarder {
 	name := address.Parse(text, c.router.Identity)
 	remote := name.Class == address.Router || name.Class == address.Edge || name == address.Uplink

@@ -32,8 +32,9 @@ func (c *Client) mayUse(name address.Address, text string, sends bool) *amqp.Err
 
 var errAnonymousToken = amqp.Errorf(amqp.CondNotAllowed, "an anonymous sender cannot send to %s; attach a sender with that target", address.CBS)
 
-// lookup returns the function that finds the addresses of the peer's anonymous links. Where the
-// connection has its own $cbs, a token must not travel as an ordinary message of its tenant.
+// lookup returns the function that finds the address of each message on the peer's anonymous links. If the connection has
+// its own $cbs node, the function refuses messages to $cbs, so that a token does not travel as an ordinary message of the
+// tenant.
 func (c *Connection) lookup() func(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 	return func(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 		if c.Node != nil && bytes.Contains(to, []byte(address.CBS)) && c.Tenant.short(address.Trim(string(to))) == address.CBS {

@@ -7,7 +7,7 @@ import (
 
 var uplinkKey = address.Uplink.Key()
 
-// linkUplink is the forward.Anonymous.Uplink of one link.
+// linkUplink implements forward.Anonymous.Uplink for one link.
 type linkUplink struct {
 	router *Router
 	name   address.Address
@@ -19,8 +19,8 @@ func (u *linkUplink) Treatment(to string) forward.Treatment {
 	return u.router.Treatment(address.Parse(to, u.router.Identity))
 }
 
-// An anonymousGuard is the guard of a client's anonymous link. It leads an address back to the terminus, which sends up
-// what has lost its receivers at an edge router.
+// An anonymousGuard is the guard of a client's anonymous link. Its Terminus method lets an Address find the link's anonymous
+// terminus, through which an edge router sends a message up the uplink when the message has lost its receivers.
 type anonymousGuard struct {
 	guard
 	terminus *forward.Anonymous

@@ -24,7 +24,8 @@ type Address struct {
 	Path       string // of the WebSocket
 }
 
-// Names and addresses come from other machines and end up in configuration files, so they are kept plain.
+// Names and addresses come from other machines and end up in configuration files, so they are restricted to harmless
+// characters.
 var (
 	validName = regexp.MustCompile(`^[A-Za-z0-9]([\w.-]{0,61}[A-Za-z0-9])?$`)
 	validHost = regexp.MustCompile(`^[\w.-]*[A-Za-z][\w.-]*$`)
@@ -68,7 +69,7 @@ func ParseAddress(text string) (Address, error) {
 
 func (a Address) hostPort() string { return net.JoinHostPort(a.Host, a.Port) }
 
-// String returns what ParseAddress reads, or "" for the zero Address.
+// String returns the address in the form that ParseAddress reads, or "" for the zero Address.
 func (a Address) String() string {
 	switch {
 	case a.Host == "":

@@ -15,7 +15,7 @@ import (
 
 const (
 	maxSites   = 4096
-	maxSerials = 8 // the first, and more than can be valid at once
+	maxSerials = 8 // serial numbers kept for a site: its first, and more than can be valid at once
 )
 
 // Init creates a CA and the first site, whose configuration is conf. It resumes an interrupted Init.
@@ -37,7 +37,7 @@ func (d Dir) InitWith(name string, at Address, lifetime time.Duration, clientHos
 	switch {
 	case d.Has(ConfigFile):
 		return d.occupied(ConfigFile)
-	case d.Has(KeyFile) && !d.Has(caKeyFile): // of a join
+	case d.Has(KeyFile) && !d.Has(caKeyFile): // the key was left by a join
 		return d.occupied(KeyFile)
 	case d.Has(ClientKeyFile):
 		return d.occupied(ClientKeyFile)
@@ -149,13 +149,14 @@ const (
 
 // A decision is the answer to a request that is not refused.
 type decision struct {
-	current *x509.Certificate // what the site gets again, unless issue is set
+	current *x509.Certificate // the certificate that is returned again, unless issue is set
 	issue   bool
-	joining bool // for the first time
+	joining bool // the site redeems its invitation
 	next    bool // the certificate is from the next CA
 }
 
-// decide judges a request by the record with its name, which may be nil. It tells strangers nothing about which names exist.
+// decide decides on a request, given the record r with the requested name, which may be nil. Its refusals do not reveal to
+// unauthenticated requesters which names exist.
 func (d Dir) decide(r *record, t trust, q *request) (v decision, err error) {
 	sameKey := r != nil && bytes.Equal(r.key(), keyDigest(q.csr.PublicKey))
 	switch joining := q.Proof != nil; {
@@ -171,7 +172,8 @@ func (d Dir) decide(r *record, t trust, q *request) (v decision, err error) {
 	case time.Now().After(r.Expires):
 		return v, errExpiredToken
 	}
-	// Only routers verify clients, and trust the next CA at once. A site presents its certificate to others, too.
+	// A client gets a certificate from the next CA at once, because only routers verify it, and they already trust that CA.
+	// A site also presents its certificate to other parties, so it gets such a certificate only on request.
 	v.joining, v.next = !sameKey, t.next != nil && (q.Next && sameKey || !validRole(r.Role))
 	der, issuer := r.Certificate, t.ca
 	if v.next {
@@ -182,7 +184,7 @@ func (d Dir) decide(r *record, t trust, q *request) (v decision, err error) {
 			return v, d.damaged(registryFile, err)
 		}
 	}
-	v.issue = untilDue(v.current, issuer) <= 0 // otherwise the response was lost
+	v.issue = untilDue(v.current, issuer) <= 0 // if it is not due, the request is repeated because the response was lost
 	return v, nil
 }
 
@@ -245,7 +247,7 @@ func (a *authority) enroll(q *request) (der []byte, issued bool, err error) {
 	return der, true, err
 }
 
-// issue signs and records a certificate, with the current key or the next.
+// issue signs and records a certificate, with the CA's current key or, if next is true, with its next key.
 func (a *authority) issue(r *record, key crypto.PublicKey, next bool) ([]byte, error) {
 	var previous *x509.Certificate
 	if serial, ok := parseSerial(r.serial()); ok {

@@ -11,8 +11,8 @@ import (
 // failureLifetime is how long an error is cached. Its cause, such as a lack of descriptors, may lie outside the files.
 const failureLifetime = 2 * time.Second
 
-// A registryCache is an immutable copy of the CA's state. It answers every request that needs no new certificate, so
-// that anybody's request costs a few stat calls, however many sites there are.
+// A registryCache is an immutable copy of the CA's state. It answers every request that needs no new certificate, so that a
+// request from an unauthenticated peer costs only a few stat calls, however many sites there are.
 type registryCache struct {
 	stamp filewatch.Stamp
 	// pinned keeps the registry's inode in use. A later version could otherwise get the same number,
@@ -26,7 +26,8 @@ type registryCache struct {
 	lifetime time.Duration // of certificates
 }
 
-// newCache stamps the files before it reads them, so a change in between only causes another load.
+// newCache loads the CA's state. It takes the stamp of the files before it reads them, so a change in between only causes
+// another load.
 func (d Dir) newCache() *registryCache {
 	c := &registryCache{loaded: time.Now()}
 	if runtime.GOOS != "windows" { // where an open file cannot be replaced
@@ -53,7 +54,7 @@ func (c *registryCache) close() {
 
 // cached returns the CA's state, with every change that was complete before the call.
 func (m *Member) cached() *registryCache {
-	if c := m.cache.Load(); c.current() && c == m.cache.Load() { // one that was replaced meanwhile is no longer pinned
+	if c := m.cache.Load(); c.current() && c == m.cache.Load() { // a cache that was replaced meanwhile no longer pins its file
 		return c
 	}
 	return m.loadCache()

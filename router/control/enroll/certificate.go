@@ -25,7 +25,7 @@ const (
 	Edge     = "edge"
 )
 
-// Client is the role of an application with a certificate of the mesh. It is no site.
+// Client is the role of an application with a certificate of the mesh. A client is not a site.
 const Client = "client"
 
 func validRole(role string) bool { return role == Interior || role == Edge }
@@ -39,11 +39,12 @@ func IsSite(c *x509.Certificate) bool {
 	return validRole(role)
 }
 
-// oidClient names an empty, critical extension of a client's certificate. Whatever does not expect clients must refuse
-// such a certificate (RFC 5280 §4.2), as every other listener does, also in routers from before there were clients.
+// oidClient identifies an empty, critical extension of a client's certificate. A verifier that does not know the extension
+// must refuse the certificate (RFC 5280 §4.2). So all listeners but those for clients refuse it, even in versions of the
+// router that predate client certificates.
 var oidClient = slices.Concat(oidSites, asn1.ObjectIdentifier{100})
 
-// asClient returns a copy of c that can be verified although it may be a client's.
+// asClient returns a copy of c in which oidClient counts as handled, so that a client's certificate can be verified.
 func asClient(c *x509.Certificate) *x509.Certificate {
 	accepted := *c
 	accepted.UnhandledCriticalExtensions = slices.DeleteFunc(slices.Clone(c.UnhandledCriticalExtensions), oidClient.Equal)
@@ -66,9 +67,9 @@ func Identity(c *x509.Certificate) (name, role string) {
 // premature reports whether c is not valid yet, as after a clock that was ahead has been corrected.
 func premature(c *x509.Certificate) bool { return time.Now().Before(c.NotBefore) }
 
-// A serial number is random in its upper part, which stays the same for a site. The lower part is zero in the first
-// certificate and then the time of renewal. Connections outlive their certificates, and this way one CRL entry
-// identifies all that a site has ever had.
+// The upper part of a serial number is random, and stays the same for a site. The lower renewalBits are zero in the first
+// certificate, and hold the time of renewal in later ones. Connections outlive their certificates, and this way one CRL
+// entry identifies every certificate that a site has ever had.
 const renewalBits = 40
 
 func firstSerial(serial *big.Int) *big.Int {
@@ -87,7 +88,8 @@ func nextSerial(previous *x509.Certificate) *big.Int {
 
 const caNamePrefix = "sluice mesh CA "
 
-// latestCAStart keeps a CA valid that was made while the clock was ahead.
+// latestCAStart is the latest NotBefore of a CA certificate, so that a CA that was created while the clock was ahead is
+// still valid.
 var latestCAStart = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 func newCA(name string, key crypto.Signer) ([]byte, error) {
@@ -144,7 +146,8 @@ func parseIssued(der []byte, ca *x509.Certificate, key crypto.Signer, name, role
 	return c, verify(asClient(c), ca, x509.ExtKeyUsageClientAuth)
 }
 
-// newCSR includes the site's address as a URI, and the client hosts that it expects, so that a relay cannot change them.
+// newCSR returns a certificate request. It includes the site's address as a URI, and the client hosts that the site expects,
+// so that a relay cannot change them.
 func newCSR(key crypto.Signer, name string, at Address, clientHosts ...string) ([]byte, error) {
 	csr := &x509.CertificateRequest{Subject: pkix.Name{CommonName: name}, DNSNames: hostNames(clientHosts)}
 	if at.Host != "" {

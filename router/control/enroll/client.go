@@ -25,14 +25,14 @@ const (
 	clientFile = "client.json"
 )
 
-const maxRenewalHosts = 8 // that a client remembers
+const maxRenewalHosts = 8 // the number of client hosts that a client remembers
 
 // clientState is the content of clientFile.
 type clientState struct {
 	versioned
 	Via       Address   `json:"via"`
 	Others    []Address `json:"others,omitempty"` // client hosts, for when Via is down or gone
-	CRLNumber int64     `json:"crlNumber"`        // of the newest list seen, against replays
+	CRLNumber int64     `json:"crlNumber"`        // of the newest CRL seen, to detect replays
 }
 
 // A ClientStatus describes a client's directory after JoinClient or RenewClient.
@@ -40,9 +40,9 @@ type ClientStatus struct {
 	Name    string
 	Host    string // HOST:PORT of a listener for clients; empty if the mesh has none
 	Expires time.Time
-	// GoneHosts took clients at the previous renewal, and no longer do.
+	// GoneHosts are the hosts that accepted clients at the previous renewal, and no longer do.
 	GoneHosts []string
-	// NewHosts take clients, and were unknown before this renewal.
+	// NewHosts are the hosts that accept clients, and were unknown before this renewal.
 	NewHosts []string
 
 	NewCertificate, NewCA bool
@@ -120,14 +120,14 @@ func (d Dir) RenewClient(ctx context.Context, o JoinOptions) (s ClientStatus, er
 			s.GoneHosts, s.NewHosts = r.gone(l, o.Via), r.added(l)
 			return s, err
 		}
-		if first == nil || errors.Is(first, ErrConnect) && !errors.Is(err, ErrConnect) { // an answer says more
+		if first == nil || errors.Is(first, ErrConnect) && !errors.Is(err, ErrConnect) { // a server's answer is more informative
 			first = err
 		}
 	}
 	return s, first
 }
 
-// A renewal is what a client knows before it renews.
+// A renewal holds the state that a client reads from its directory before it renews.
 type renewal struct {
 	clientState
 	name string
@@ -177,8 +177,9 @@ func (d Dir) loadRenewal() (r renewal, err error) {
 	return r, err
 }
 
-// request does not verify the server, which has a CA unknown to a client that has missed a rotation.
-// The request holds no secret, and the response is signed.
+// request asks the server at o.Via for the client's certificate and the CRL. It does not verify the server, whose CA is
+// unknown to a client that has missed a rotation. That is safe because the request holds no secret, and the response is
+// signed.
 func (r *renewal) request(ctx context.Context, o JoinOptions) (certificate []byte, l *crl, err error) {
 	q := &request{WantCRL: true}
 	if q.CSR, err = newCSR(r.key, r.name, Address{}); err != nil {
@@ -208,7 +209,8 @@ func (r *renewal) request(ctx context.Context, o JoinOptions) (certificate []byt
 	return m.Certificate, l, nil
 }
 
-// storeClient writes what has changed. Each PKCS #12 file precedes its PEM file, by which a repeated command sees what is missing.
+// storeClient writes the client's files that have changed. Each PKCS #12 file is written before its PEM file, because a
+// repeated command uses the PEM file to detect what is still missing.
 func (d Dir) storeClient(name string, key crypto.Signer, der []byte, l *crl, via Address) (s ClientStatus, err error) {
 	cert, err := parseIssued(der, l.issuer(der), key, name, Client)
 	if err != nil {
@@ -233,7 +235,7 @@ func (d Dir) storeClient(name string, key crypto.Signer, der []byte, l *crl, via
 	return s, err
 }
 
-// storePair writes a PEM file and its PKCS #12 twin, and reports whether the former has changed.
+// storePair writes a PEM file and its PKCS #12 counterpart (twin), and reports whether the PEM file has changed.
 func (d Dir) storePair(name string, text []byte, twin string, encode func() ([]byte, error)) (changed bool, err error) {
 	if changed = !d.holds(name, text); !changed && d.Has(twin) {
 		return false, nil

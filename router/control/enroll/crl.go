@@ -14,11 +14,13 @@ import (
 
 // The CRL's extensions. The first is derived from a random GUID, below the arc that Microsoft provides for that.
 var (
-	// oidSites has the sites as JSON in an OCTET STRING. A legacy router reads no other, and a legacy CA writes no other.
+	// oidSites holds the sites as JSON in an OCTET STRING. It is the only extension that a legacy router reads, or a legacy
+	// CA writes.
 	oidSites = asn1.ObjectIdentifier{1, 2, 840, 113556, 1, 8000, 2554, 47448, 31685, 7217, 19797, 39897, 5827381, 3238898}
-	// oidRoster has a roster, likewise.
+	// oidRoster holds a roster as JSON in an OCTET STRING.
 	oidRoster = append(slices.Clone(oidSites), 1)
-	// oidNextCRL has the same revocations, signed by the next CA, for TLS libraries that want a CRL from each CA.
+	// oidNextCRL holds a CRL with the same revocations, signed by the next CA, for TLS libraries that want a CRL from each
+	// CA.
 	oidNextCRL = append(slices.Clone(oidSites), 2)
 )
 
@@ -38,7 +40,7 @@ type Site struct {
 	Role    string    `json:"role"`
 	State   State     `json:"state"`
 	Address Address   `json:"address,omitzero"` // zero if it only connects to others
-	Expires time.Time `json:"expires,omitzero"` // its certificate or invitation; known only at the CA
+	Expires time.Time `json:"expires,omitzero"` // of its certificate or invitation; known only at the CA
 }
 
 // A roster is the CA's state, apart from its keys, the invitations and the certificates.
@@ -49,7 +51,8 @@ type roster struct {
 	lineage
 }
 
-// A crl is the CA's signed statement of who belongs to the mesh. It is valid for as long as the CA.
+// A crl is the CA's signed statement of which sites and clients belong to the mesh. Comments in this package also call it
+// "the list". It is valid for as long as the CA.
 type crl struct {
 	*x509.RevocationList
 	trust
@@ -61,7 +64,7 @@ type crl struct {
 	sites   []Site  // in the order of joining
 	serials map[string]bool
 	byName  map[string]*entry
-	joined  map[string]int // positions in sites
+	joined  map[string]int // the index in sites of each joined site, by name
 }
 
 var errNoSites = errors.New("the CRL does not list the sites")
@@ -103,7 +106,8 @@ func parseCRL(der []byte, ca *x509.Certificate) (*crl, error) {
 	return l, nil
 }
 
-// readRoster makes one up for a legacy list, whose number is the time at which it was signed.
+// readRoster returns the roster of the CRL. For a legacy CRL, which has none, it builds one from the sites and from the CRL
+// number, which is the time at which the CRL was signed.
 func (l *crl) readRoster() (r roster, err error) {
 	if l.Number == nil || !l.Number.IsInt64() {
 		return r, errNoSites
@@ -156,7 +160,7 @@ func (l *crl) revokes(c *x509.Certificate) bool {
 		return true
 	}
 	e := l.byName[c.Subject.CommonName]
-	if namesIssuer(c, l.retired...) { // connections outlive a rotation, but what the old key has signed counts for nothing
+	if namesIssuer(c, l.retired...) { // connections outlive a rotation, but a signature by a retired key proves nothing
 		name, role := Identity(c)
 		if role == listenerRole {
 			e = l.byName[strings.TrimSuffix(name, listenerName(""))]
@@ -166,7 +170,8 @@ func (l *crl) revokes(c *x509.Certificate) bool {
 	return e != nil && namesIssuer(c, l.ca, l.next) && e.supersedes(c)
 }
 
-// newerThan lets no list from a retired key, or from a former holder, outrank one from their successors.
+// newerThan reports whether l is newer than other. It compares the number of retired keys, then the term, and only then the
+// CRL number, so a CRL from a retired key or a former holder of the CA never outranks a CRL from their successors.
 func (l *crl) newerThan(other *crl) bool {
 	return cmp.Or(cmp.Compare(len(l.retired), len(other.retired)), cmp.Compare(l.term, other.term), l.Number.Cmp(other.Number)) > 0
 }
@@ -179,7 +184,7 @@ func (l *crl) index(name string) int {
 	return -1
 }
 
-// granted returns what the CA has approved for a site that has joined.
+// granted returns the grants of a site that has joined, or the zero value for any other name.
 func (l *crl) granted(name string) grants {
 	if e := l.byName[name]; e != nil && e.State == joined {
 		return e.grants

@@ -8,24 +8,26 @@ import (
 	"sluice/router/control/internal/overlay"
 )
 
-// The CA changes sites in three steps. Its files are staged at the new site. A list that names that site, with a later
-// term, commits the change. Each directory then follows its list: the new holder unpacks the files, and others delete them.
-// Only the very next list can commit. So staged files are deleted when another follows, never because time has passed.
+// The CA moves to another site in three steps. First, its files are staged at the new site. Then a CRL that names that site
+// as the holder, with a later term, commits the move. Finally, each directory follows its CRL: the new holder unpacks the
+// files, and other sites delete them. Only the very next CRL can commit the move. So staged files are deleted when another
+// CRL follows, and never because time has passed.
 
 const (
 	kindAbandon = "ca-abandon"
 
-	parcelPatience = time.Minute // far longer than a move takes
+	parcelPatience = time.Minute // the interval of checks for staged files; far longer than a move takes
 )
 
-// authorityFiles are those that only the CA's site has. The registry is last, because it marks such a directory.
+// authorityFiles are the files that only the CA's site has. The registry is last, because its presence marks the CA's
+// directory.
 var authorityFiles = []string{caKeyFile, nextKeyFile, registryFile}
 
-// A parcel is the content of stagedFile.
+// A parcel holds the CA's files while they move to another site. It is the content of stagedFile.
 type parcel struct {
 	versioned
-	Term  stamp             `json:"term"` // before the change
-	Made  stamp             `json:"made"` // above the number of the CA's list
+	Term  stamp             `json:"term"` // the CA's term before the move
+	Made  stamp             `json:"made"` // when it was packed; greater than the number of the CA's CRL at that time
 	Files map[string][]byte `json:"files"`
 }
 
@@ -40,7 +42,8 @@ func (a *authority) pack() parcel {
 	return p
 }
 
-// settleCA gives the directory the CA's files, or removes them, as the list says. The directory must be locked.
+// settleCA installs the CA's staged files in the directory of the site own, or removes the CA's files, depending on which
+// site l names as the holder. The directory must be locked.
 func (d Dir) settleCA(l *crl, own string) error {
 	if l.holder != own && l.term > 0 && slices.ContainsFunc(authorityFiles, d.Has) {
 		d.removeTemporaries()
@@ -68,7 +71,8 @@ func (d Dir) settleCA(l *crl, own string) error {
 	return d.remove(stagedFile)
 }
 
-// keepExpiringParcels asks the CA for another list if a move has left its files here. It runs until ctx is done.
+// keepExpiringParcels asks the CA for a new CRL if an unfinished move has left staged files here, because that CRL causes
+// their deletion. It runs until ctx is done.
 func (m *Member) keepExpiringParcels(ctx context.Context) {
 	for waiting := false; sleep(ctx, parcelPatience); waiting = m.dir.Has(stagedFile) {
 		if waiting && m.dir.Has(stagedFile) {

@@ -38,8 +38,8 @@ const (
 
 	versionFile  = meshdir.VersionFile // written first
 	caKeyFile    = "ca.key"            // only at the CA's site
-	registryFile = "sites.json"        // the same
-	nextKeyFile  = "ca-next.key"       // the same, during a rotation
+	registryFile = "sites.json"        // only at the CA's site
+	nextKeyFile  = "ca-next.key"       // only at the CA's site, during a rotation
 	nextCertFile = "site-next.pem"     // during a rotation
 	stagedFile   = "ca-incoming.json"  // while the CA moves to this site
 )
@@ -111,12 +111,12 @@ func (d Dir) claim() (unlock func(), err error) {
 	return unlock, nil
 }
 
-// removeTemporaries deletes what a killed writer has left, which may be a copy of a key or password.
+// removeTemporaries deletes the temporary files that a killed writer has left, which may contain a key or password.
 func (d Dir) removeTemporaries() {
 	entries, _ := os.ReadDir(string(d))
 	for _, e := range entries {
 		if m := temporary.FindStringSubmatch(e.Name()); m != nil && (m[1] == versionFile || slices.Contains(siteFiles, m[1])) {
-			_ = os.Remove(d.Path(e.Name())) // it does not stand in the way
+			_ = os.Remove(d.Path(e.Name())) // a leftover file does not block later writes
 		}
 	}
 }
@@ -146,7 +146,7 @@ func (d Dir) write(name string, change func(path string) error) error {
 	return change(d.Path(name))
 }
 
-// create keeps a file that exists.
+// create writes a file unless it exists already.
 func (d Dir) create(name string, data []byte) error {
 	if d.Has(name) {
 		return nil
@@ -170,7 +170,8 @@ func (d Dir) readBlocks(name string) (blocks []*pem.Block) {
 	return blocks
 }
 
-// ensure replaces a file of PEM blocks unless it has just these. It does not mind comments or other line ends.
+// ensure replaces a file of PEM blocks unless it contains exactly these blocks. Comments and different line endings are
+// ignored.
 func (d Dir) ensure(name string, blocks []byte) error {
 	var stored []byte
 	for _, b := range d.readBlocks(name) {

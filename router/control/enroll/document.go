@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	documentKind = "document" // of its signature, and its name in the overlay
+	documentKind = "document" // the kind in a document's signature, and its item name in the overlay
 
 	maxContent   = 1 << 20
 	maxVerifiers = meshdir.MaxVerifiers
@@ -26,22 +26,22 @@ const (
 // A Document is a version of the mesh's configuration, signed by the CA. It is immutable.
 type Document struct {
 	documentPayload
-	// Verifiers is the users file that UsersDigest names, or nil where the site does not have it.
+	// Verifiers is the users file (the password verifiers) that UsersDigest identifies, or nil if the site does not have it.
 	Verifiers []byte
 
-	envelope []byte // as it is sent and stored
+	envelope []byte // the signed form, as it is sent and stored
 }
 
-// documentPayload is what the signature covers.
+// documentPayload is the part of a Document that the signature covers.
 type documentPayload struct {
-	// Version is the UTC time of publication as YYYYMMDDhhmmss, or else one more than the last. A CA that was
-	// restored from a backup therefore does not repeat one, even while it is cut off.
+	// Version is the UTC time of publication as YYYYMMDDhhmmss, or the previous version plus one if that is greater. A CA
+	// that was restored from a backup therefore does not repeat a version, even while it is cut off from the other sites.
 	Version     int64           `json:"version"`
 	Revision    uint16          `json:"revision,omitempty"` // how often it was signed again with a new key
 	Previous    int64           `json:"previous,omitempty"` // the version that it replaced
-	Rollback    bool            `json:"rollback,omitempty"` // it restores the version before that
+	Rollback    bool            `json:"rollback,omitempty"` // it restores the content of the version before Previous
 	Content     json.RawMessage `json:"content"`            // see config.Mesh
-	Users       []string        `json:"users,omitempty"`    // their names, which no site or client may take
+	Users       []string        `json:"users,omitempty"`    // the user names, which no site or client may take
 	UsersDigest []byte          `json:"usersDigest,omitempty"`
 }
 
@@ -71,7 +71,7 @@ func parseDocument(data []byte, verify verifier) (*Document, error) {
 	if d.Version <= 0 || d.Version >= maxVersion || d.Previous >= d.Version {
 		return nil, errors.New("its version is not valid")
 	}
-	d.envelope, _ = json.Marshal(e) // without whatever a relay has added
+	d.envelope, _ = json.Marshal(e) // drops any fields that a relay has added
 	return d, checkDocumentSize(d.Content, nil)
 }
 
@@ -107,7 +107,7 @@ func nextVersion(last int64, now time.Time) int64 {
 	return max(last+1, stamp)
 }
 
-// version is 0 for a nil Document.
+// version returns d.Version, or 0 if d is nil.
 func (d *Document) version() int64 {
 	if d == nil {
 		return 0
@@ -129,7 +129,7 @@ func usersDigest(verifiers []byte) []byte {
 	return sum[:]
 }
 
-// names reports whether verifiers are those of the document.
+// names reports whether verifiers match the document's UsersDigest.
 func (d *Document) names(verifiers []byte) bool {
 	return bytes.Equal(d.UsersDigest, usersDigest(verifiers))
 }

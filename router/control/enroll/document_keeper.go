@@ -21,8 +21,8 @@ const (
 
 // A Configurable is the router that a Member configures. Calls may be concurrent.
 type Configurable interface {
-	// ApplyDocument puts a document in force completely, or not at all. It is cheap if that is in force already.
-	// A router that is shutting down returns an error that wraps context.Canceled.
+	// ApplyDocument puts a document in force completely, or not at all. It is cheap if the document is in force already. A
+	// router that is shutting down returns an error that wraps context.Canceled.
 	ApplyDocument(Dir, *Document) error
 	// PreviewDocument returns what ApplyDocument would do, or the error that it would fail with.
 	PreviewDocument(Dir, *Document) (Preview, error)
@@ -32,14 +32,14 @@ type Configurable interface {
 
 // A DocumentStatus says how far a router has come with the mesh's configuration.
 type DocumentStatus struct {
-	Version int64     `json:"version"`           // in force; 0 for none
-	Newest  int64     `json:"newest"`            // that it has received and tried
-	Failure string    `json:"failure,omitempty"` // why that is not in force, or not stored
+	Version int64     `json:"version"`           // the version in force; 0 for none
+	Newest  int64     `json:"newest"`            // the newest version that the router has received and tried
+	Failure string    `json:"failure,omitempty"` // why Newest is not in force, or not stored
 	Since   time.Time `json:"-"`                 // when the failure began
 }
 
-// A documentKeeper receives, stores and applies a site's documents. A site passes on the newest even if
-// its own router refuses it.
+// A documentKeeper receives, stores and applies a site's documents. A site passes on the newest document even if its own
+// router refuses it.
 type documentKeeper struct {
 	member *Member
 	wake   chan struct{}
@@ -51,7 +51,7 @@ type documentKeeper struct {
 	lagging []LaggingSite // only at the CA
 }
 
-// newDocumentKeeper registers with the member's overlay.
+// newDocumentKeeper reads the site's documents, and registers their items and request handlers with the member's overlay.
 func newDocumentKeeper(m *Member) (*documentKeeper, error) {
 	k := &documentKeeper{member: m, wake: make(chan struct{}, 1), changed: make(chan struct{})}
 	l, _ := m.current()
@@ -59,7 +59,8 @@ func newDocumentKeeper(m *Member) (*documentKeeper, error) {
 	if k.docs, err = m.dir.readDocuments(l, k.entitled()); err != nil {
 		return nil, err
 	}
-	// A restored CA may have only edge sites to take its documents back from. They cannot forge one.
+	// A restored CA may be able to get its documents back only from edge sites. That is safe, because they cannot forge a
+	// document.
 	m.node.Spread(overlay.Item{Name: documentKind, MaxSize: maxEnvelope, FromEdges: true, Current: k.offerDocument, Accept: k.acceptDocument})
 	m.node.Spread(overlay.Item{Name: "users", MaxSize: maxVerifiers, FromEdges: true, Secret: true, Current: k.offerVerifiers, Accept: k.acceptVerifiers})
 	m.node.Handle(previewKind, overlay.Handler{Serve: k.servePreview})
@@ -75,7 +76,7 @@ func (m *Member) DocumentStatus() (DocumentStatus, []LaggingSite) {
 	return k.status, k.lagging
 }
 
-// RetryDocument has the newest document applied again, because the local configuration has changed.
+// RetryDocument asks for the newest document to be applied again, because the local configuration has changed.
 func (m *Member) RetryDocument() { m.documents.notify() }
 
 func (k *documentKeeper) notify() {
@@ -96,7 +97,7 @@ func (k *documentKeeper) current() Documents {
 	return k.docs
 }
 
-// add takes verified documents, and drops verifiers that the site may no longer hold.
+// add adds documents whose signatures have been verified, and drops password verifiers that the site may no longer hold.
 func (k *documentKeeper) add(docs ...*Document) Documents {
 	entitled := k.entitled()
 	k.mu.Lock()
@@ -170,12 +171,13 @@ func (k *documentKeeper) run(ctx context.Context) {
 	}
 }
 
-// errNoVerifiers is normal for a moment, since they follow the document.
+// errNoVerifiers is normal for a short time, because the password verifiers arrive after their document.
 var errNoVerifiers = errors.New("its password verifiers have not arrived")
 
-// round stores before it applies, so that a restart does not go back. It reports whether nothing is left to do.
+// round stores the documents and then applies them, in that order so that a restart does not go back to an older version. It
+// reports whether it is done; false asks for a retry.
 func (k *documentKeeper) round(ctx context.Context) bool {
-	docs, _ := k.store() // the second call reports a failure
+	docs, _ := k.store() // the second call of store, below, reports a failure
 	if docs.Newest() == nil {
 		return true
 	}
@@ -194,7 +196,8 @@ func (k *documentKeeper) round(ctx context.Context) bool {
 	return refusal == nil
 }
 
-// apply returns the version in force, and why that is not the newest.
+// apply puts the best possible document in force. It returns the version in force and, if that is not the newest, the
+// reason.
 func (k *documentKeeper) apply(docs Documents) (version int64, refusal error) {
 	if docs.awaitsVerifiers() {
 		refusal = errNoVerifiers
@@ -240,7 +243,7 @@ func (k *documentKeeper) report(version, newest int64, refusal error) {
 	}
 }
 
-// store merges the file with what the keeper holds, and repairs it if it is damaged or older.
+// store merges documentFile with the documents in memory, and rewrites the file if it is damaged or older.
 func (k *documentKeeper) store() (Documents, error) {
 	m := k.member
 	docs, err := k.mergeFile()

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// A Draft is what a new version of the mesh's configuration would hold.
+// A Draft is the content of a new version of the mesh's configuration, before it is published.
 type Draft struct {
 	Base      int64 // the version that it replaces; 0 for the first
-	Rollback  bool  // see Document
+	Rollback  bool  // it restores the content of the version before Base
 	Content   json.RawMessage
 	Users     []string
 	Verifiers []byte
@@ -86,7 +86,8 @@ func (a *authority) resignDocument() error {
 	return a.dir.writeDocuments(stored.with(doc))
 }
 
-// needsSignature reports whether other sites would refuse the newest document.
+// needsSignature reports whether other sites would refuse the newest document, because it is not signed by the CA's current
+// key.
 func (s Documents) needsSignature(l *crl) bool {
 	if s.Newest() == nil {
 		return false

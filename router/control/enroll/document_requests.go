@@ -24,12 +24,12 @@ const (
 	maxFailureText = 2000
 )
 
-// A Preview is what a document would do at one router.
+// A Preview describes the effects that a document would have at one router.
 type Preview struct {
 	Changes     []Effect `json:"changes,omitempty"`
 	Disconnects []Effect `json:"disconnects,omitempty"`
 	Warnings    []string `json:"warnings,omitempty"`    // about the site's own files
-	Connections []string `json:"connections,omitempty"` // of the document's link routes, those that the router has
+	Connections []string `json:"connections,omitempty"` // the connections named by the document's link routes that the router has
 }
 
 // An Effect is one line of a Preview, as "sluice check --diff" prints it.
@@ -50,14 +50,14 @@ const (
 	Failed   Reach = "failed" // it is reachable, but could not serve the request
 )
 
-// A SiteAnswer is what one site says about a draft or a version.
+// A SiteAnswer is one site's answer to a preview of a draft, or to a request for its status.
 type SiteAnswer struct {
 	Site  string `json:"site"`
 	Reach Reach  `json:"reach"`
 	DocumentStatus
 	Preview
 	Omitted  int      `json:"omitted,omitempty"`  // lines that did not fit
-	Reattach []string `json:"reattach,omitempty"` // see Configurable.StaleAddresses
+	Reattach []string `json:"reattach,omitempty"` // the result of Configurable.StaleAddresses
 }
 
 type statusRequest struct {
@@ -65,7 +65,7 @@ type statusRequest struct {
 	Reattach bool  `json:"reattach,omitempty"`
 }
 
-// Preview asks every site what a draft would do. A Failure is why it would refuse.
+// Preview asks every site what a draft would do. The Failure of an answer says why that site would refuse the draft.
 func (d Dir) Preview(ctx context.Context, draft Draft) ([]SiteAnswer, error) {
 	replies, err := d.Ask(ctx, overlay.Request{Kind: previewKind, To: overlay.ToAll, Body: draft.Content, Secret: draft.Verifiers})
 	return answersOf(replies), err
@@ -190,7 +190,8 @@ type LaggingSite struct {
 
 const auditInterval = 15 * time.Second
 
-// audit has the CA's site look for lagging ones, which may be too old to report that themselves.
+// audit periodically looks for lagging sites, if this site holds the CA. Such sites may run a version that is too old to
+// report the problem itself.
 func (k *documentKeeper) audit(ctx context.Context) {
 	for pause := documentGrace; sleep(ctx, pause); pause = auditInterval {
 		var found []LaggingSite

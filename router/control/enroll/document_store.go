@@ -18,7 +18,8 @@ const (
 	documentFile    = "document.json"
 	maxDocumentFile = 16 << 20 // three documents with their verifiers, in base64
 
-	// requiredFile is written after the first documentFile, whose loss would otherwise pass for a mesh without a policy.
+	// requiredFile is written after the first documentFile. Without it, a site that had lost documentFile would look like a
+	// site of a mesh without a policy.
 	requiredFile = "document.required"
 	requiredText = "The router does not start without " + documentFile + " while this file exists.\n"
 )
@@ -43,7 +44,7 @@ type storedDocument struct {
 	Verifiers []byte          `json:"verifiers,omitempty"`
 }
 
-// Newest returns nil if the mesh has no configuration.
+// Newest returns the newest document, or nil if the mesh has no configuration.
 func (s Documents) Newest() *Document {
 	if len(s.list) == 0 {
 		return nil
@@ -62,7 +63,7 @@ func (s Documents) Find(version int64) *Document {
 // Applied returns the version that the site's router last had in force, or 0.
 func (s Documents) Applied() int64 { return s.applied }
 
-// Candidates returns what the router should try to put in force, best first.
+// Candidates returns the documents that the router should try to put in force, best first.
 func (s Documents) Candidates() []*Document {
 	newest, applied := s.Newest(), s.Find(s.applied)
 	switch {
@@ -70,7 +71,7 @@ func (s Documents) Candidates() []*Document {
 		return nil
 	case applied == nil || applied == newest:
 		return []*Document{newest}
-	case s.awaitsVerifiers(): // without them it would disconnect every user
+	case s.awaitsVerifiers(): // without its verifiers, the newest document would disconnect every user
 		return []*Document{applied}
 	}
 	return []*Document{newest, applied}
@@ -80,7 +81,7 @@ func (s Documents) awaitsVerifiers() bool {
 	return s.entitled && s.Newest() != nil && s.Newest().LacksVerifiers()
 }
 
-// with adds documents, and drops those that are no longer needed.
+// with returns s with more documents added, and without the documents that are no longer needed.
 func (s Documents) with(more ...*Document) Documents {
 	all := slices.Concat(s.list, more)
 	slices.SortStableFunc(all, func(a, b *Document) int { return cmp.Compare(b.number(), a.number()) })
@@ -164,9 +165,9 @@ func (d Dir) readDocuments(l *crl, entitled bool) (Documents, error) {
 	return s, nil
 }
 
-// checkNoDocuments is called without documentFile, and fails if the site has had one.
+// checkNoDocuments is called when documentFile was not found. It returns an error if the site has had that file before.
 func (d Dir) checkNoDocuments() error {
-	if !d.Has(requiredFile) || d.Has(documentFile) { // the first may just have arrived
+	if !d.Has(requiredFile) || d.Has(documentFile) { // the first document may just have arrived
 		return nil
 	}
 	return d.lostDocuments(errors.New("is missing"), requiredFile)
@@ -176,7 +177,7 @@ func (d Dir) lostDocuments(how error, obstacle string) error {
 	return fmt.Errorf("%s %w; copy it from another site, or delete %s to run without the mesh's addresses and policy until another site sends them", d.Path(documentFile), how, obstacle)
 }
 
-// writeDocuments is called under the directory's lock.
+// writeDocuments writes documentFile and then requiredFile, unless s is empty. The caller holds the directory's lock.
 func (d Dir) writeDocuments(s Documents) error {
 	if s.Newest() == nil {
 		return nil
@@ -192,7 +193,7 @@ func (d Dir) replaceDocuments(data []byte) error {
 		return nil
 	}
 	entries, _ := os.ReadDir(string(d))
-	for _, e := range entries { // what a killed writer has left may hold verifiers that the site must no longer have
+	for _, e := range entries { // a killed writer's temporary file may hold verifiers that the site must no longer have
 		if m := temporary.FindStringSubmatch(e.Name()); m != nil && m[1] == documentFile {
 			_ = os.Remove(d.Path(e.Name()))
 		}

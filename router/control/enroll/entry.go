@@ -13,16 +13,16 @@ import (
 // maxFormer bounds the addresses that are remembered for a site.
 const maxFormer = 8
 
-// An entry is what the signed list says about a site or client: enough for a restored CA to renew and revoke it.
+// An entry is the CRL's record of a site or client. It holds enough for a restored CA to renew and revoke the certificate.
 type entry struct {
 	Site // without Expires
 	settings
-	Serial string `json:"serial,omitempty"` // its first; unknown for a site from a legacy list until it connects
-	Key    []byte `json:"key,omitempty"`    // the digest; known with Serial
+	Serial string `json:"serial,omitempty"` // its first serial number; unknown for a site from a legacy list until it connects
+	Key    []byte `json:"key,omitempty"`    // the digest of its public key; known if Serial is
 	// Since is when it joined, or when its name was revoked. It orders the sites that have had this name.
 	Since  stamp     `json:"since,omitempty"`
 	Former []Address `json:"former,omitempty"` // addresses under this name, the first and the latest ones
-	// Invitation identifies the one token with which a revoked name can join again. A backup may hold earlier ones.
+	// Invitation identifies the only token with which a revoked name can join again. A backup may hold earlier tokens.
 	Invitation []byte `json:"invitation,omitempty"`
 }
 
@@ -32,7 +32,7 @@ type settings struct {
 	Changed changes `json:"changed,omitzero"`
 }
 
-// grants are what the CA has approved for a site besides its role.
+// grants are the permissions that the CA has approved for a site besides its role.
 type grants struct {
 	ClientHosts []string `json:"clientHosts,omitempty"`
 	Users       bool     `json:"users,omitempty"` // an edge site gets the password verifiers
@@ -45,16 +45,17 @@ type changes struct {
 	Users       stamp `json:"users,omitempty"`
 }
 
-// unknownSettings marks the settings of a site that has been recovered from its certificate. Those in any list are better.
+// unknownSettings marks the settings of a site that has been recovered from its certificate. The settings in any CRL replace
+// them.
 var unknownSettings = changes{-1, -1, -1}
 
 // A stamp is a time by the CA's clock, in milliseconds. Unlike a counter, it still grows after a restore from a backup.
 type stamp int64
 
-// next returns the present time, or a later one if the clock was ahead.
+// next returns the present time, or s+1 if that is later, as it is when the clock was ahead.
 func (s stamp) next() stamp { return max(s+1, stamp(time.Now().UnixMilli())) }
 
-// issuedAt is rounded down to a second.
+// issuedAt returns the time at which c was issued, rounded down to a second.
 func issuedAt(c *x509.Certificate) stamp { return stamp(c.NotBefore.Add(clockSkew).UnixMilli()) }
 
 func serialOf(c *x509.Certificate) string { return firstSerial(c.SerialNumber).Text(16) }
@@ -84,7 +85,7 @@ func (e *entry) supersedes(c *x509.Certificate) bool {
 	return other && issuedAt(c)+stamp(time.Second.Milliseconds()) <= e.Since
 }
 
-// takeSettings takes each setting that has changed later in other, and reports whether there was one.
+// takeSettings copies each setting that has changed more recently in other, and reports whether it has copied any.
 func (e *entry) takeSettings(other entry) (taken bool) {
 	if other.Changed.Address > e.Changed.Address {
 		e.remember(append(slices.Clone(other.Former), e.Address)...)
@@ -99,7 +100,7 @@ func (e *entry) takeSettings(other entry) (taken bool) {
 	return taken
 }
 
-// stampSettings notes the time of each setting that differs from the earlier entry.
+// stampSettings records the time of change for each setting that differs from the earlier entry.
 func (e *entry) stampSettings(earlier entry) {
 	if e.Address != earlier.Address {
 		e.Changed.Address = max(e.Changed.Address, earlier.Changed.Address.next())

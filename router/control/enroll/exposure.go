@@ -17,7 +17,7 @@ import (
 func (d Dir) Warnings() (warnings []string) {
 	info, err := os.Stat(string(d))
 	if err != nil || !info.IsDir() {
-		return nil // whoever uses it reports that
+		return nil // the code that uses the directory reports this
 	}
 	const othersRead, othersWrite, accessWrite = 0o004, 0o002, 2
 	if err := syscall.Access(string(d), accessWrite); errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {

@@ -2,5 +2,5 @@
 
 package enroll
 
-// Warnings is empty where files have no Unix permissions.
+// Warnings returns nil on systems whose files have no Unix permissions.
 func (d Dir) Warnings() []string { return nil }

@@ -69,7 +69,8 @@ func (r *record) checkApproved(requested []string) error {
 	return nil
 }
 
-// checkHosts refuses client hosts that another site could pose as. Its certificate has no host names, so TLS libraries take its name for one.
+// checkHosts refuses client hosts that another site could pose as. A site's certificate has no host names, so TLS libraries
+// treat the site's name as a host name.
 func (g *registry) checkHosts(site string, hosts []string) error {
 	names := hostNames(hosts)
 	for _, r := range g.Sites {
@@ -84,7 +85,8 @@ func (g *registry) checkHosts(site string, hosts []string) error {
 	return nil
 }
 
-// ClientHosts returns the approved client hosts of the sites that have any. Only the CA's directory knows those of invitations.
+// ClientHosts returns the approved client hosts of the sites that have any. Only the CA's directory knows the hosts of sites
+// that are merely invited.
 func (d Dir) ClientHosts() (map[string][]string, error) {
 	all, _, err := d.List()
 	hosts := map[string][]string{}

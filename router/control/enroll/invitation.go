@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// An Invitation is what the CA approves for a site or client before it joins.
+// An Invitation holds the settings that the CA approves for a site or client before it joins.
 type Invitation struct {
 	Name, Role string
-	// Via is where it joins. Zero means the CA's site, and for a client the first client host.
+	// Via is the address at which the invitee joins. Zero means the CA's site or, for a client, the first client host.
 	Via     Address
 	Expires time.Time
 

@@ -24,7 +24,8 @@ type JoinOptions struct {
 	// Address is announced to the other sites. With only a port, the host is the local end of the
 	// connection to the mesh, unless that passes NAT or a proxy.
 	Address Address
-	// ClientHosts must all be approved, or the token stays unspent. Approved, if not nil, is told before Config which are.
+	// ClientHosts must all have been approved by the CA, or the join fails and the token stays unspent. Approved, if not
+	// nil, is called with the approved hosts before Config is called.
 	ClientHosts []string
 	Approved    func(clientHosts []string)
 	// Config returns the configuration for a site that connects to the site named peer.
@@ -155,7 +156,8 @@ func (d Dir) joinListener(ctx context.Context, t Token, o JoinOptions, key crypt
 	return err
 }
 
-// checkResumable ties d to one token before that is spent. Another token may take over only while no certificate has arrived.
+// checkResumable ties d to one token before the token is spent. Another token may take over only while no certificate has
+// arrived.
 func (d Dir) checkResumable(t Token) error {
 	var m marker
 	if err := d.readJSON(versionFile, &m); err != nil {
@@ -185,7 +187,7 @@ func (t Token) verifyServer(chain []*x509.Certificate) error {
 	return verify(chain[0], chain[1], x509.ExtKeyUsageServerAuth)
 }
 
-// connect returns a connection for a certificate request, to a server whose chain trust accepts.
+// connect returns a connection for a certificate request. The function trust verifies the server's certificate chain.
 func (o *JoinOptions) connect(ctx context.Context, trust func([]*x509.Certificate) error) (listen.Peer, error) {
 	var untrusted error
 	pinned := &tls.Config{

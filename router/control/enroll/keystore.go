@@ -36,7 +36,7 @@ func (d Dir) ExportCA() (bundle, trustStore []byte, err error) {
 	return l.bundle(), trustStore, err
 }
 
-// IsExportedCA reports whether a file has nothing but what ExportCA returns for some mesh.
+// IsExportedCA reports whether data contains only CA certificates of a mesh, in one of the formats that ExportCA returns.
 func IsExportedCA(data []byte) bool {
 	cas, err := pkcs12.DecodeTrustStore(data, StorePassword)
 	for rest := data; err != nil && len(bytes.TrimSpace(rest)) > 0; {

@@ -21,14 +21,15 @@ import (
 // under a name and a role that no site can have, and only for servers. The CA does not record it: the site's record says
 // what it may contain, and its serial number begins like the site's, so revoking the site covers it.
 
-// ListenerFile holds that certificate.
+// ListenerFile holds the certificate of the site's listener for clients.
 const ListenerFile = "listener.pem"
 
 const listenerRole = meshdir.ListenerRole
 
 func listenerName(site string) string { return site + " " + listenerRole }
 
-// forListener reports whether a request is for a listener's certificate. The mark is in the CSR, which older relays pass on whole.
+// forListener reports whether a request is for a listener's certificate. The marker is in the CSR, because older relays pass
+// that on unchanged.
 func (q *request) forListener() bool {
 	return q.Proof == nil && slices.Contains(q.csr.Subject.OrganizationalUnit, listenerRole)
 }
@@ -41,7 +42,8 @@ func newListenerRequest(key crypto.Signer, site string) (q *request, err error) 
 	return q, err
 }
 
-// subjectAltNames also lists IPv4 addresses as DNS names, where Proton looks for them.
+// subjectAltNames adds hosts to c as subject alternative names, and returns c. IPv4 addresses are also listed as DNS names,
+// where Proton looks for them.
 func subjectAltNames(c *x509.Certificate, hosts []string) *x509.Certificate {
 	for _, name := range hostNames(hosts) {
 		ip, err := netip.ParseAddr(name)
@@ -123,7 +125,7 @@ func listenerIsCurrent(c *tls.Certificate, ca *x509.Certificate, hosts []string)
 	return fmt.Sprint(want.DNSNames, want.IPAddresses) == fmt.Sprint(c.Leaf.DNSNames, c.Leaf.IPAddresses)
 }
 
-// loadListener reads the listener's certificate. One that is missing or unusable is requested anew.
+// loadListener reads the listener's certificate. If that is missing or unusable, keepListenerRenewed requests a new one.
 func (m *Member) loadListener() {
 	if c, err := tls.LoadX509KeyPair(m.dir.Path(ListenerFile), m.dir.Path(KeyFile)); err == nil {
 		m.listener.Store(&c)
@@ -147,7 +149,7 @@ func (m *Member) keepListenerRenewed(ctx context.Context) {
 			if err := m.renewListener(ctx, site); err == nil {
 				failures = 0
 				m.listenerFailure.Store(nil)
-			} else if failures++; failures >= 4 && failures&(failures-1) == 0 && ctx.Err() == nil { // the first may precede the connectors
+			} else if failures++; failures >= 4 && failures&(failures-1) == 0 && ctx.Err() == nil { // the first attempts may precede the connectors
 				m.opts.Log.Warn().Err(err).Msg("cannot get the certificate of the listener for clients; retrying")
 				m.listenerFailure.Store(new(err.Error()))
 			}
@@ -161,8 +163,8 @@ func (m *Member) keepListenerRenewed(ctx context.Context) {
 	}
 }
 
-// ListenerFailure says what is wrong with the certificate for listeners with meshClients, and what to do, or returns "".
-// Unusable means that no client can connect.
+// ListenerFailure describes a problem with the certificate for listeners with meshClients, and gives advice. The text is
+// empty if there is no problem. The result unusable means that no client can connect.
 func (m *Member) ListenerFailure() (text, advice string, unusable bool) {
 	const failing = "Renewal is failing. Start the router that holds the mesh's CA"
 	site, _ := Identity(m.cert.Load())

@@ -16,8 +16,9 @@ import (
 	"sluice/router/control/internal/overlay"
 )
 
-// A command reaches its router through files, as it does for everything else. That needs no port and no AMQP rights, and
-// works wherever the directory is visible. The command creates ID.request. The router removes it, and creates ID.reply.
+// A command sends requests to its router through files, as it does for everything else. That needs no port and no AMQP
+// rights, and works wherever the directory is visible. The command creates ID.request. The router removes that file, and
+// creates ID.reply.
 const (
 	requestSuffix = ".request"
 	replySuffix   = ".reply"
@@ -27,8 +28,8 @@ const (
 	requestPoll   = 250 * time.Millisecond // by the router
 	replyPoll     = 20 * time.Millisecond  // by the command
 	startGrace    = 2 * requestPoll        // for a router that has only just started
-	pickupTimeout = 10 * time.Second       // also what the router is given to deliver a reply
-	askTimeout    = 10 * time.Second       // without a deadline
+	pickupTimeout = 10 * time.Second       // for the router to take a request, and again to deliver the reply
+	askTimeout    = 10 * time.Second       // if the context has no deadline
 	// mailboxLifetime is the age at which the files of a command that was killed are removed.
 	mailboxLifetime = 2*pickupTimeout + overlay.MaxTimeout
 	maxCommands     = 8 // served at once
@@ -36,7 +37,7 @@ const (
 	maxReplyFile    = 2 * maxSites * overlay.MaxReplyToAll
 )
 
-// mailboxFile also matches the names that they have while they are written.
+// mailboxFile matches the names of request and reply files, including their temporary names while they are written.
 var mailboxFile = regexp.MustCompile(`^(\.?[A-Z2-7]{26})(\.request|\.reply)(\.\d+)?$`)
 
 // ErrNotRunning says that no router serves the directory.
@@ -49,8 +50,8 @@ type commandRequest struct {
 	Created time.Time     `json:"created"` // a file from a backup is not served
 }
 
-// Ask has the router that runs on d make a request: see [overlay.Node.Ask]. The deadline of ctx is the time that the sites
-// get; Ask itself may take a little longer. The caller must not hold d's lock.
+// Ask sends a request to other sites through the router that runs on d, as [overlay.Node.Ask] describes. The deadline of ctx
+// is the time that the sites get to answer; Ask itself may take a little longer. The caller must not hold d's lock.
 func (d Dir) Ask(ctx context.Context, q overlay.Request) ([]overlay.Reply, error) {
 	c := commandRequest{Request: q, Timeout: askTimeout}
 	if deadline, ok := ctx.Deadline(); ok {
@@ -111,7 +112,7 @@ func (m *Member) serveCommands(ctx context.Context) {
 		}
 	}()
 	for sleep(ctx, requestPoll) {
-		if unlock != nil && !m.dir.Has(runningFile) { // somebody has tidied up
+		if unlock != nil && !m.dir.Has(runningFile) { // the file has been deleted, so the lock is useless
 			unlock()
 			unlock = nil
 		}
@@ -123,7 +124,7 @@ func (m *Member) serveCommands(ctx context.Context) {
 				break
 			}
 			data, err := files.Read(m.dir.Path(id+requestSuffix), maxRequestFile)
-			if os.Remove(m.dir.Path(id+requestSuffix)) != nil { // withdrawn
+			if os.Remove(m.dir.Path(id+requestSuffix)) != nil { // the command has withdrawn the request
 				continue
 			}
 			slots <- struct{}{}
@@ -135,7 +136,7 @@ func (m *Member) serveCommands(ctx context.Context) {
 	}
 }
 
-// markRunning returns nil if it has failed.
+// markRunning creates and locks runningFile. It returns the function that unlocks it, or nil if it has failed.
 func (d Dir) markRunning() (unlock func()) {
 	if d.create(runningFile, nil) != nil {
 		return nil
@@ -143,7 +144,7 @@ func (d Dir) markRunning() (unlock func()) {
 	return lockShared(d.Path(runningFile))
 }
 
-// pendingRequests also removes what killed commands have left.
+// pendingRequests returns the IDs of the request files in d. It also removes old files that killed commands have left.
 func (d Dir) pendingRequests() (ids []string) {
 	entries, _ := os.ReadDir(string(d)) // the command reports that nothing answers
 	for _, e := range entries {
@@ -164,7 +165,8 @@ func abandoned(e fs.DirEntry) bool {
 	return err == nil && time.Since(info.ModTime()) > mailboxLifetime
 }
 
-// serveCommand is given the result of reading the request file.
+// serveCommand makes the request of a command, and writes the reply file. data and err are the result of reading the request
+// file.
 func (m *Member) serveCommand(ctx context.Context, id string, data []byte, err error) {
 	var (
 		c       commandRequest
@@ -176,7 +178,7 @@ func (m *Member) serveCommand(ctx context.Context, id string, data []byte, err e
 	switch {
 	case err != nil:
 		m.opts.Log.Error().Err(err).Str("file", id+requestSuffix).Msg("cannot read the request of a command")
-	case time.Since(c.Created).Abs() > 2*pickupTimeout: // nobody waits for it
+	case time.Since(c.Created).Abs() > 2*pickupTimeout: // the command has stopped waiting
 		return
 	default:
 		_ = m.reload() // the command may be quicker than the watcher, which reports a failure

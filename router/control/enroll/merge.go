@@ -2,10 +2,11 @@ package enroll
 
 import "slices"
 
-// Lists fork when a CA is restored from a backup, or when its former site has not heard that it moved. The functions here
-// define what one list may hold that another lacks. The CA merges by them, and a site by them refuses to lose anything.
+// CRLs fork when a CA is restored from a backup, or when its former site has not learnt that it has moved. The functions in
+// this file determine which information one CRL holds that another lacks. The CA uses them to merge CRLs, and a site uses
+// them to refuse a CRL that would lose information.
 
-// covers reports whether l has all that other says about sites and revocations.
+// covers reports whether l contains all the information about sites and revocations that other contains.
 func (l *crl) covers(other *crl) bool {
 	for serial := range other.serials {
 		if !l.serials[serial] {
@@ -40,8 +41,9 @@ func (l *crl) merge(other *crl) (news []entry, displaced []string) {
 	return news, displaced
 }
 
-// identifiedAs fills in the unknown certificate of a joined site from another list's entry. If the site's own list
-// revokes that certificate, it is a predecessor's.
+// identifiedAs returns e with its unknown serial number and key filled in from known, the entry of another CRL, if the site
+// has joined. It leaves e unchanged if e's own CRL revokes that serial number, which then belongs to an earlier site of the
+// same name.
 func (e entry) identifiedAs(known entry, own *crl) entry {
 	if e.State == joined && e.Serial == "" && known.Serial != "" && !own.serials[known.Serial] {
 		e.Serial, e.Key = known.Serial, known.Key
@@ -56,8 +58,8 @@ func (e entry) revokedBy(l *crl) entry {
 	return e
 }
 
-// mergeEntries combines two entries with one name. If they are for different sites, the later one stays, and loser is
-// the serial number of the other. Changed says that the result is not ours.
+// mergeEntries combines two entries with the same name. If they are for different sites, the later site stays, and loser is
+// the serial number of the other. The result changed reports whether merged has taken anything newer from theirs.
 func mergeEntries(ours, theirs entry, legacy bool) (merged entry, loser string, changed bool) {
 	same := ours.Serial == theirs.Serial && (ours.Serial != "" || ours.State == theirs.State)
 	switch {

@@ -18,15 +18,15 @@ import (
 	"sluice/router/control/internal/overlay"
 )
 
-// The sites that relay a move can neither read nor replace the CA's files. The new site offers a key for this one
-// transfer, signed with its own. The files are encrypted to it with HPKE (RFC 9180), and signed by the CA.
+// The sites that relay a move of the CA can neither read nor replace the CA's files. The new site offers a key for this one
+// transfer, signed with its site key. The files are encrypted to the offered key with HPKE (RFC 9180), and signed by the CA.
 const (
 	kindOffer = "ca-offer"
 	kindStage = "ca-stage"
 
 	connectGrace = 5 * time.Second // for a site whose router has only just started
 	moveAttempts = 3
-	maxOffers    = 8 // the requests of a killed command may overtake those of the next
+	maxOffers    = 8 // several are kept, because the requests of a killed command may overtake those of the next
 )
 
 // An offer is a site's key for one transfer.
@@ -38,8 +38,8 @@ type offer struct {
 
 var errRegistryChanged = errors.New("the CA was busy with other changes; try again")
 
-// Move hands the CA to another interior site. Both routers must run. It reports whether that site has confirmed; if
-// not, it takes over when it next reaches another.
+// Move hands the CA to another interior site. Both routers must be running. It reports whether the new site has confirmed
+// the move. If it has not, it takes over when it next connects to another site.
 func (d Dir) Move(ctx context.Context, to string) (confirmed bool, err error) {
 	for range moveAttempts {
 		if err = d.moveOnce(ctx, to); !errors.Is(err, errRegistryChanged) && !errors.Is(err, overlay.ErrBusy) {
@@ -52,7 +52,8 @@ func (d Dir) Move(ctx context.Context, to string) (confirmed bool, err error) {
 	return d.survey(ctx, surveyRequest{}).answers[to].HoldsCA, nil
 }
 
-// moveOnce does not hold the lock while it waits for the network.
+// moveOnce makes one attempt to move the CA. It does not hold the directory's lock while it waits for the network, and
+// returns errRegistryChanged if the CA's state has changed in that time.
 func (d Dir) moveOnce(ctx context.Context, to string) error {
 	var sent *authority
 	var p parcel
@@ -65,7 +66,7 @@ func (d Dir) moveOnce(ctx context.Context, to string) error {
 		return a.canHold(to)
 	})
 	if _, l, _ := d.readTrust(); l != nil && l.holder == to && !d.Has(registryFile) || err == nil && sent.holder == to {
-		return nil // it is there already
+		return nil // the CA is at that site already
 	}
 	if err != nil {
 		return err
@@ -106,7 +107,7 @@ func (a *authority) stage(ctx context.Context, to string, p parcel) error {
 		return err
 	}
 	var o offer
-	_ = json.Unmarshal(body, &o) // what is missing fails below
+	_ = json.Unmarshal(body, &o) // missing fields fail the checks below
 	c, err := x509.ParseCertificate(o.Certificate)
 	if err != nil || !bytes.Equal(keyDigest(c.PublicKey), a.find(to).key()) || signedByAny(kindOffer, append(nonce, o.Key...), o.Signature, c) != nil {
 		return fmt.Errorf("the answer is not signed with the key of site %q", to)
@@ -173,7 +174,8 @@ func (m *Member) serveOffer(_ context.Context, r overlay.Request) ([]byte, error
 	return json.Marshal(o)
 }
 
-// serveStage takes the length of a signature, the signature, and the encrypted parcel.
+// serveStage stores the CA's files in stagedFile. The body of the request is one byte with the length of a signature, the
+// signature, and the encrypted parcel.
 func (m *Member) serveStage(_ context.Context, r overlay.Request) ([]byte, error) {
 	l, _ := m.current()
 	if len(r.Body) == 0 || len(r.Body) <= int(r.Body[0]) {
@@ -202,7 +204,7 @@ func (m *Member) serveStage(_ context.Context, r overlay.Request) ([]byte, error
 	return nil, m.dir.replace(stagedFile, data)
 }
 
-// unseal uses up the parcel's offer and the earlier ones, so that no older parcel can follow.
+// unseal decrypts a parcel. It discards the offered key that fits, and all earlier keys, so that no older parcel can follow.
 func (m *Member) unseal(sealed []byte) ([]byte, error) {
 	keys := *m.offered.Load()
 	for i, key := range keys {

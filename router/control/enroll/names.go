@@ -8,10 +8,12 @@ import (
 	"sluice/router/access"
 )
 
-// Sites, client certificates and users all log in under their bare names, so a policy cannot tell them apart.
-// Each name therefore belongs to one of the three kinds. Case does not count, against slips.
+// Sites, client certificates and users all log in under their bare names, so a policy cannot tell them apart. Each name
+// therefore belongs to only one of the three kinds. Names are compared without regard to case, to guard against typing
+// mistakes.
 
-// holdsName reports whether others may not have the record's name. A site keeps it even when revoked, as policies may still list it.
+// holdsName reports whether the record reserves its name. A site keeps its name even when revoked, as policies may still
+// list it.
 func (r *record) holdsName() bool {
 	return r.State != revoked || r.Role != Client && (r.Certificate != nil || r.serial() != "")
 }
@@ -48,7 +50,7 @@ func (a *authority) checkNewName(r *record) error {
 	return nil
 }
 
-// checkUserNames refuses users that are called like a site or a client.
+// checkUserNames refuses users that have the name of a site or a client.
 func (g *registry) checkUserNames(users []string) error {
 	taken := map[string]*record{}
 	for _, r := range g.Sites {

@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// save writes the list, which is the commit point, and then the registry, which the next load would otherwise complete.
+// save writes the CRL, which is the commit point, and then the registry. If it is interrupted in between, the next load
+// brings the registry up to date.
 func (a *authority) save() error {
 	if err := a.publish(); err != nil {
 		return err
@@ -121,7 +122,7 @@ func (a *authority) entries() (entries []entry) {
 	return entries
 }
 
-// revocations returns those of the present list, and the new ones.
+// revocations returns the revocation entries of the current CRL, followed by the new ones.
 func (a *authority) revocations() []x509.RevocationListEntry {
 	serials := maps.Clone(a.lost)
 	for _, r := range a.Sites {

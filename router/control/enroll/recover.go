@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// followList brings the registry up to the directory's list. It may be older: after a kill, or if it is from a backup.
+// followList updates the registry from the directory's CRL. The registry may be older than the CRL after a process was
+// killed, or if it comes from a backup.
 func (a *authority) followList() {
 	records := a.index().byName
 	for _, e := range a.crl.entries {
@@ -33,7 +34,7 @@ func (a *authority) followList() {
 	}
 }
 
-// isAhead reports whether a record stands although the list's entry has another serial number, or none.
+// isAhead reports whether the record r should be kept although the CRL's entry e has another serial number, or none.
 func (a *authority) isAhead(r *record, e entry) bool {
 	if r.serial() == "" || a.crl.serials[r.serial()] {
 		return r.State == revoked && e.State == revoked && e.Serial == ""
@@ -45,7 +46,8 @@ func (a *authority) isAhead(r *record, e entry) bool {
 	return err == nil && issuedAt(c) > e.Since
 }
 
-// apply makes the registry say what e says. An invitation stays only if it is later than the name's revocation.
+// apply updates the registry to match the entry e. An invitation is kept only if it is later than the revocation of its
+// name.
 func (a *authority) apply(e entry) {
 	r := a.find(e.Name)
 	if r == nil && e.State == revoked && len(a.Sites) >= maxSites {
@@ -68,7 +70,7 @@ func (a *authority) apply(e entry) {
 	}
 }
 
-// permit has the next list say that an invitation follows the revocation of its name, if there was one.
+// permit records for the next CRL that the invitation r is later than the revocation of its name, if the name was revoked.
 func (a *authority) permit(r *record) {
 	if e, ok := a.listed[r.Name]; ok {
 		e.Invitation = r.invitation()
@@ -76,7 +78,8 @@ func (a *authority) permit(r *record) {
 	}
 }
 
-// replaceRecord returns an empty record for a recovered site, at its place in the order of joining. Old may be nil.
+// replaceRecord replaces old, which may be nil, by an empty record for a recovered site, and returns that record. It is
+// inserted at the site's position in the order of joining.
 func (a *authority) replaceRecord(old *record, e entry) *record {
 	r := &record{Site: Site{Name: e.Name}, Recovered: true}
 	if old != nil {
@@ -96,8 +99,8 @@ func (a *authority) replaceRecord(old *record, e entry) *record {
 	return r
 }
 
-// absorb adds what another list from the same key has, so that the next list outranks and covers it. It returns the
-// entries that have changed. The records must agree with a.crl.
+// absorb merges another CRL from the same key into the authority, so that the next CRL outranks and covers it. It returns
+// the entries that have changed. The records must agree with a.crl.
 func (a *authority) absorb(other *crl) []entry {
 	news, displaced := a.crl.merge(other)
 	for _, e := range news {
@@ -120,8 +123,8 @@ func (a *authority) absorb(other *crl) []entry {
 	return news
 }
 
-// succeed continues from a list that has been absorbed, and lacks nothing. Two copies of one CA would otherwise outbid
-// each other without end.
+// succeed makes l the authority's current CRL without signing a new one. l must have been absorbed, and must lack nothing.
+// Two copies of one CA would otherwise keep outbidding each other with higher CRL numbers.
 func (a *authority) succeed(l *crl) error {
 	position := map[string]int{}
 	for i, e := range l.entries {
@@ -132,8 +135,8 @@ func (a *authority) succeed(l *crl) error {
 	return a.dir.replace(CRLFile, l.encode())
 }
 
-// unlisted reports whether the CA should learn of a certificate that a peer has presented. That happens if the list that
-// had the site was a legacy one, or has been lost everywhere.
+// unlisted reports whether the CA should learn of a certificate that a peer has presented. That is the case if the CRL that
+// listed the site was a legacy CRL, or has been lost at every site.
 func (l *crl) unlisted(c *x509.Certificate) bool {
 	name, role := Identity(c)
 	e := l.byName[name]
@@ -141,14 +144,15 @@ func (l *crl) unlisted(c *x509.Certificate) bool {
 	case l.legacy || !validRole(role) || !namesIssuer(c, l.ca) || l.serials[serialOf(c)]:
 		return false
 	case e == nil:
-		return l.next == nil // the key may have leaked
+		return l.next == nil // during a rotation, the CA's old key may have leaked
 	case e.supersedes(c):
 		return true
 	}
 	return e.State == joined && e.Serial == "" && e.Role == role || e.State == revoked && l.next == nil
 }
 
-// takeBack records an unlisted certificate: as a site's, or as revoked if its name is. It returns which.
+// takeBack records an unlisted certificate, either as that of a joined site or, if the entry for its name supersedes it, as
+// revoked. It returns the resulting state, or "" if it has recorded nothing.
 func (a *authority) takeBack(c *x509.Certificate) (State, error) {
 	if err := c.CheckSignatureFrom(a.ca); err != nil || !a.crl.unlisted(c) {
 		return "", err

@@ -13,8 +13,8 @@ import (
 	"sluice/router/control/files"
 )
 
-// registry is the content of registryFile. A legacy CA refuses keys that it does not know, so each of the later ones is
-// written only when it is needed.
+// registry is the content of registryFile. A legacy CA refuses JSON keys that it does not know, so each key that was added
+// later is written only when it is needed.
 type registry struct {
 	versioned
 	LifetimeSeconds int64     `json:"certificateLifetimeSeconds"`
@@ -28,10 +28,10 @@ type record struct {
 	Certificate     []byte   `json:"certificate,omitempty"`     // the latest
 	NextCertificate []byte   `json:"nextCertificate,omitempty"` // from the next CA, during a rotation
 	Serials         []string `json:"serials,omitempty"`         // in hexadecimal: the first, and those that may still be valid
-	KeyDigest       []byte   `json:"keyDigest,omitempty"`       // only without Certificate
-	Recovered       bool     `json:"recovered,omitempty"`       // from a list, so it has no Certificate yet
+	KeyDigest       []byte   `json:"keyDigest,omitempty"`       // set only if Certificate is missing
+	Recovered       bool     `json:"recovered,omitempty"`       // recovered from a CRL, so it has no Certificate yet
 
-	revokedNow bool // by name, until that is published
+	revokedNow bool // the name has been revoked, and that is not published yet
 }
 
 // never is the Expires of a record that has nothing to expire.
@@ -143,9 +143,9 @@ type authority struct {
 	term         stamp
 	lineage      lineage
 
-	crl    *crl             // the last one
+	crl    *crl             // the latest CRL
 	stored []byte           // the registry as it was read or written
-	listed map[string]entry // what is known of each name besides its record
+	listed map[string]entry // the CRL entry for each name, which supplements its record
 	lost   map[string]bool  // serial numbers to revoke that no record has
 	outbid stamp            // the number of another list, which the next one must exceed
 }
@@ -202,7 +202,7 @@ func (d Dir) notHolder(l *crl, own string) error {
 	return fmt.Errorf("%s does not hold the mesh's CA; run this command at site %q, or see \"sluice mesh restore --help\" if that is lost", d, l.holder)
 }
 
-// noList stands for the list before the first.
+// noList returns an empty CRL, which stands in until the first CRL is signed.
 func noList(ca *x509.Certificate, holder string) *crl {
 	return &crl{RevocationList: &x509.RevocationList{Number: new(big.Int)}, trust: trust{ca: ca}, holder: holder}
 }
@@ -240,7 +240,8 @@ func (d Dir) loadAuthority(l *crl) (a *authority, err error) {
 
 var errOtherKey = errors.New("not the key of the mesh's CA; restore it from a backup of this mesh, made since its last rotation began")
 
-// keyOf returns the key of a CA. The end of a rotation is published before the key's file is renamed.
+// keyOf returns the private key of a CA. It tries nextKeyFile first, because the end of a rotation is published before that
+// key moves to caKeyFile.
 func (d Dir) keyOf(ca *x509.Certificate) (crypto.Signer, error) {
 	if key, err := d.readKey(nextKeyFile); err != nil && d.Has(nextKeyFile) || err == nil && certifies(ca, key.Public()) {
 		return key, err

@@ -15,17 +15,18 @@ import (
 	"sluice/router/listen"
 )
 
-// A site that has been offline may not be able to connect: its peers have moved or been revoked, or the CA's key has been
-// replaced. The first site has no connector at all. So a site without a way to the CA visits others, to exchange lists.
+// A site that has been offline may be unable to connect, because its peers have moved or been revoked, or because the CA's
+// key has been replaced. The first site has no connector at all. So a site without a path to the CA briefly connects to
+// other sites (a visit), to exchange CRLs.
 const (
 	firstVisit = 2 * time.Second
 	lastVisit  = time.Minute
-	visitTime  = 2 * time.Second // that a connection is kept
+	visitTime  = 2 * time.Second // how long the connection of a visit is kept
 	visitLimit = 15 * time.Second
 	maxVisited = 8 // listed sites in one round, besides the CA's
 )
 
-// keepInTouch runs until ctx is done.
+// keepInTouch visits other sites, with increasing pauses, while this site is cut off. It runs until ctx is done.
 func (m *Member) keepInTouch(ctx context.Context) {
 	for pause, waited := firstVisit, time.Duration(0); sleep(ctx, firstVisit); {
 		if !m.stranded() {
@@ -54,7 +55,8 @@ func (m *Member) stranded() bool {
 	return !slices.ContainsFunc(m.node.Neighbours(), func(n overlay.Neighbour) bool { return !n.Edge })
 }
 
-// waysOut returns routes to the sites that are not connected, in random order.
+// waysOut returns the routes to try for a visit, in random order: routes to listed sites that are not connected, and the
+// connectors over which no CRLs are being exchanged.
 func (m *Member) waysOut() (routes []*Route) {
 	l, neighbours := m.lead(), m.node.Neighbours()
 	for _, s := range l.sites {
@@ -63,7 +65,7 @@ func (m *Member) waysOut() (routes []*Route) {
 			routes = append(routes, &Route{Dialer: func() (listen.Dialer, string) { return m.opts.Dialer(s), s.Address.hostPort() }})
 		}
 	}
-	working := m.towardsCA(nil) // a connector's own connection says nothing: it may be older than the end of a rotation
+	working := m.towardsCA(nil) // a connector's own connection proves nothing: it may be older than the end of a rotation
 	routes = append(routes, slices.DeleteFunc(m.allRoutes(), func(r *Route) bool {
 		return slices.Contains(working, r) || r.Unneeded != nil && r.Unneeded()
 	})...)
@@ -71,7 +73,8 @@ func (m *Member) waysOut() (routes []*Route) {
 	return routes
 }
 
-// visit exchanges lists over mutual TLS. If the certificates are at fault, it asks the CA for a new one and the list.
+// visit exchanges CRLs with a site over mutual TLS. If the site can be dialled but the exchange fails, the certificates may
+// be at fault, so it asks the CA for a new certificate and the CRL.
 func (m *Member) visit(ctx context.Context, r *Route) error {
 	ctx, cancel := context.WithTimeout(ctx, visitLimit)
 	defer cancel()
@@ -100,8 +103,8 @@ func (m *Member) visit(ctx context.Context, r *Route) error {
 	return install(roundTrip(ctx, p.Conn, q))
 }
 
-// tellOfRotation sends the list to a peer that still presents a certificate of a retired CA. Having missed the end of the
-// rotation, that site is refused everywhere, and may be unable to dial anybody. Nothing is read from it.
+// tellOfRotation sends the CRL to a peer that still presents a certificate of a retired CA. Having missed the end of the
+// rotation, that site is refused everywhere, and may be unable to dial any other site. Nothing is read from the peer.
 func (m *Member) tellOfRotation(ctx context.Context, r *Route) {
 	l, _ := m.current()
 	if len(l.retired) == 0 || r.Unneeded != nil && r.Unneeded() {
@@ -124,12 +127,12 @@ func (m *Member) tellOfRotation(ctx context.Context, r *Route) {
 	}
 	defer closeWith(ctx, p.Conn)()
 	if write(p.Conn, message{CRL: l.Raw}) == nil {
-		sleep(ctx, visitTime) // closing with unread input could discard it
+		sleep(ctx, visitTime) // closing with unread input could discard the CRL
 	}
 }
 
-// listFor returns the list for a site that asks for it with its own key, and otherwise nil. A site that has missed the end
-// of a rotation needs nothing else to connect again, and may itself be the only way to the CA.
+// listFor returns the CRL if the request asks for it and has the key of a joined site, and otherwise nil. A site that has
+// missed the end of a rotation needs only the CRL to connect again, and may itself be the only path to the CA.
 func (m *Member) listFor(q *request) []byte {
 	l, _ := m.current()
 	e := l.byName[q.csr.Subject.CommonName]

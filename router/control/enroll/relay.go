@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	kindCertificate = "certificate" // a request and its message, in the overlay
-	maxHops         = 16            // over sluice-enroll/1 of one request, on all paths together
+	kindCertificate = "certificate" // the kind of an overlay request that carries a certificate request
+	maxHops         = 16            // how often one request may be relayed over sluice-enroll/1, on all paths together
 )
 
 // final reports whether a response is the CA's, rather than a failure on the way there.
@@ -20,7 +20,8 @@ func final(response message, err error) bool {
 	return err == nil || !slices.Contains([]refusal{"", errNoCA, errBusy, errBroken}, response.Refusal)
 }
 
-// relay takes another's request to the CA.
+// relay forwards the request of another site or a client to the CA: over the overlay if possible, otherwise along
+// connectors.
 func (m *Member) relay(ctx context.Context, q *request) (message, error) {
 	response, gateway, err := m.askCA(ctx, q)
 	switch own, _ := Identity(m.cert.Load()); {
@@ -84,7 +85,8 @@ func (m *Member) answerRelayed(ctx context.Context, body []byte, from string) (_
 	return m.search(ctx, q)
 }
 
-// search looks for the CA depth first along connectors. That is the way through sites that know no overlay.
+// search looks for the CA depth first along connectors. This is how a request passes through sites that do not support the
+// overlay.
 func (m *Member) search(ctx context.Context, q *request) (message, error) {
 	name, _ := Identity(m.cert.Load())
 	q.Relays = append(q.Relays, name)
@@ -106,7 +108,8 @@ func (m *Member) search(ctx context.Context, q *request) (message, error) {
 	return message{Hops: q.Hops}, errors.Join(append(errs, errNoCA)...)
 }
 
-// requestCertificate takes the site's own request to the CA, by one way after another until install succeeds.
+// requestCertificate sends the site's own request to the CA. It tries the overlay and then each route, until install
+// succeeds.
 func (m *Member) requestCertificate(ctx context.Context, q *request, install func(message, error) error) error {
 	response, _, err := m.askCA(ctx, q)
 	if final(response, err) && response.Refusal != "" {
@@ -126,7 +129,7 @@ func (m *Member) requestCertificate(ctx context.Context, q *request, install fun
 	return errors.Join(errs...)
 }
 
-// allRoutes returns the connected routes first. With an expired certificate, none is connected.
+// allRoutes returns all routes, the connected ones first. If the site's certificate has expired, none is connected.
 func (m *Member) allRoutes() []*Route {
 	routes := m.towardsCA(nil)
 	m.mu.Lock()

@@ -10,13 +10,15 @@ import (
 	"sluice/router/control/internal/overlay"
 )
 
-// Sites tell the CA what it has lost: a list that its own does not cover, and certificates that no list has.
+// Sites report to the CA the state that it has lost: a CRL that the CA's own does not cover, and certificates that no CRL
+// lists.
 const (
 	kindMerge    = "ca-merge"
 	kindUnlisted = "ca-unlisted"
 
-	maxUnlisted = 64 // waiting to be reported; the others are noticed again, at their connections' heartbeats
-	// reportDelay lets a list with the site arrive first, which says more than its certificate.
+	maxUnlisted = 64 // certificates waiting to be reported; any others are noticed again at their connections' heartbeats
+	// reportDelay gives a CRL that lists the site time to arrive first, because it has more information than the site's
+	// certificate.
 	reportDelay = 3 * time.Second
 )
 
@@ -28,7 +30,7 @@ func (m *Member) Disagreement() string {
 	return ""
 }
 
-// notice has a peer's certificate reported if the list lacks it.
+// notice queues a peer's certificate to be reported to the CA, if the CRL lacks it.
 func (m *Member) notice(l *crl, c *x509.Certificate) {
 	if l.unlisted(c) {
 		select {
@@ -38,7 +40,8 @@ func (m *Member) notice(l *crl, c *x509.Certificate) {
 	}
 }
 
-// keepReportingForks runs until ctx is done.
+// keepReportingForks calls reportFork whenever the CRLs change, and retries until a fork is merged. It runs until ctx is
+// done.
 func (m *Member) keepReportingForks(ctx context.Context) {
 	for failures := 0; ; {
 		_, changed := m.current()
@@ -60,7 +63,7 @@ func (m *Member) keepReportingForks(ctx context.Context) {
 	}
 }
 
-// keepReportingUnlisted runs until ctx is done.
+// keepReportingUnlisted reports the certificates that notice has queued to the CA. It runs until ctx is done.
 func (m *Member) keepReportingUnlisted(ctx context.Context) {
 	waiting, due := map[string]*x509.Certificate{}, (<-chan time.Time)(nil)
 	for {
@@ -85,7 +88,8 @@ func (m *Member) keepReportingUnlisted(ctx context.Context) {
 	}
 }
 
-// reportFork returns nil if there is no rival. The merged list arrives like any other.
+// reportFork sends the CRL in force and its rival to the CA for merging. It returns nil only if there is no rival, because
+// the merged CRL arrives later, like any other CRL.
 func (m *Member) reportFork(ctx context.Context) error {
 	l, rival := m.lists()
 	if rival == nil {
@@ -114,7 +118,8 @@ func (m *Member) serveMerge(_ context.Context, r overlay.Request) ([]byte, error
 	return nil, m.recoverFrom(l)
 }
 
-// recoverFrom has the CA sign what it has lost. Its next list would otherwise withdraw sites, and readmit revoked ones.
+// recoverFrom merges l into the CA's state, and publishes the result. The CA's next CRL would otherwise drop sites that it
+// has lost, and readmit revoked sites.
 func (m *Member) recoverFrom(l *crl) error {
 	return m.dir.withAuthority(func(a *authority) error {
 		if !l.ca.Equal(a.ca) || l.term > a.term && l.holder != a.holder {

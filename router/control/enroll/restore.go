@@ -7,8 +7,8 @@ import (
 	"sluice/router/control/files"
 )
 
-// Restore makes d, an interior site, hold the CA, with the keys and the registry from a copy of the CA's directory. It
-// returns the site that held it before, which gives it up when it hears of this. The backup is only read.
+// Restore makes d, an interior site, the holder of the CA, with the keys and the registry from a copy of the CA's directory.
+// It returns the former holder, which gives up the CA when it learns of the change. The backup is only read.
 func (d Dir) Restore(ctx context.Context, backup Dir) (former string, err error) {
 	if former, err = d.restore(backup); err == nil {
 		d.survey(ctx, surveyRequest{}) // so that the sites accept the next command
@@ -64,7 +64,8 @@ func (d Dir) restore(backup Dir) (former string, err error) {
 	return l.holder, d.settleCA(a.crl, own)
 }
 
-// loadBackup returns the CA in d, which must be that of the mesh with the list l. It has a list of its own in memory.
+// loadBackup loads the CA from the backup d, which must belong to the mesh whose CRL is l. It signs any new CRL only in
+// memory.
 func (d Dir) loadBackup(l *crl) (*authority, error) {
 	if !d.Has(registryFile) || !d.Has(caKeyFile) {
 		return nil, fmt.Errorf("%s has no %s and %s; name a copy of the directory of the site that held the CA", d, caKeyFile, registryFile)
@@ -80,7 +81,7 @@ func (d Dir) loadBackup(l *crl) (*authority, error) {
 	return a, err
 }
 
-// restoreDocuments adds those of a backup, which may not have reached this site.
+// restoreDocuments adds the documents of a backup, which may not have reached this site.
 func (d Dir) restoreDocuments(backup Dir, l *crl) error {
 	own, err := d.readDocuments(l, true)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 
 // A Revocation says how far the exclusion of a site or client has got.
 type Revocation struct {
-	Invitation  bool     // it had not joined
+	Invitation  bool     // only an invitation was cancelled: the site had not joined
 	Announced   bool     // this site's router runs
 	Unconfirmed []string // sites that have not confirmed the new CRL
 	Legacy      []string // sites with an older sluice, which cannot confirm, and whose connectors to it do not stop
@@ -21,7 +21,8 @@ func (d Dir) Revoke(name string) error {
 	return err
 }
 
-// revoke returns the record as it was. It revokes the name, too: a restored CA may not know who has it now.
+// revoke revokes a site or client, and returns its record as it was before. It also revokes the name, because a restored CA
+// may not know which certificate has that name now.
 func (d Dir) revoke(name string) (was record, err error) {
 	err = d.withAuthority(func(a *authority) error {
 		r, err := a.revocable(name)
@@ -50,8 +51,8 @@ func (a *authority) revocable(name string) (*record, error) {
 	}
 }
 
-// Exclude is Revoke, followed by a check that the sites agree. Unless forced, it refuses to retire the oldest site with an
-// address, which all others connect to, while that would cut some of them off.
+// Exclude is Revoke, followed by a check that the sites agree. Unless forced, it refuses to revoke the oldest site with an
+// address, which all other sites connect to, if that would cut some of them off.
 func (d Dir) Exclude(ctx context.Context, name string, force bool) (result Revocation, err error) {
 	var oldest bool
 	if err := d.withAuthority(func(a *authority) error {
@@ -71,7 +72,7 @@ func (d Dir) Exclude(ctx context.Context, name string, force bool) (result Revoc
 		return result, err
 	}
 	s := d.survey(ctx, surveyRequest{})
-	if s.silent != nil && was.Role == Interior && sleep(ctx, minPause) { // their answers may have been on their way through it
+	if s.silent != nil && was.Role == Interior && sleep(ctx, minPause) { // their answers may have been routed through the revoked site
 		s = d.survey(ctx, surveyRequest{})
 	}
 	result = Revocation{Invitation: was.State == invited, Announced: s.err == nil, Unconfirmed: s.unconfirmed()}
@@ -90,7 +91,7 @@ func (d Dir) Exclude(ctx context.Context, name string, force bool) (result Revoc
 	return result, nil
 }
 
-// checkRetirement fails if sites that are online would have no path to the CA's site without another.
+// checkRetirement returns an error if, without the named site, some online sites would have no path to the CA's site.
 func (s survey) checkRetirement(name string) error {
 	if errors.Is(s.err, ErrNotRunning) {
 		return fmt.Errorf("cannot check whether the sites can do without %q: %w, or use --force", name, s.err)

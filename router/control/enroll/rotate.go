@@ -9,11 +9,12 @@ import (
 	"strings"
 )
 
-// A rotation has two steps. During the overlap every site trusts both CAs, but the old one still signs the list and all
-// that routers present, so whoever knows only the old one keeps working. Each site fetches a certificate from the new one
-// and keeps it in reserve. The list that ends the rotation makes it switch, without the CA's help.
+// A rotation of the CA's key has two steps. During the overlap, every site trusts both CAs, but the old CA still signs the
+// CRL and all certificates that routers present, so peers that know only the old CA keep working. Each site fetches a
+// certificate from the new CA and keeps it in reserve. The CRL that ends the rotation makes the site switch to that
+// certificate, without the CA's help.
 
-// A Rotation says who has no certificate from the CA's new key.
+// A Rotation lists the sites, clients and invitations that have no certificate from the CA's new key.
 type Rotation struct {
 	Sites, Clients []string
 	Invitations    []string // whose tokens pin the old key
@@ -71,14 +72,15 @@ func (a *authority) pending(s survey) (p Rotation) {
 		case !a.lagsBehind(r, s):
 		case !validRole(r.Role):
 			p.Clients = append(p.Clients, r.Name)
-		case r.Name != a.holder: // which needs nobody's help
+		case r.Name != a.holder: // the holder issues its own certificate
 			p.Sites = append(p.Sites, r.Name)
 		}
 	}
 	return p
 }
 
-// lagsBehind prefers the site's own word: it may have failed to store a certificate, and a restored registry has lost it.
+// lagsBehind reports whether a site or client lacks a certificate from the new key. It prefers the site's answer in the
+// survey to the registry: the site may have failed to store its certificate, and a restored registry may have lost it.
 func (a *authority) lagsBehind(r *record, s survey) bool {
 	if answer, ok := s.answers[r.Name]; a.next != nil && r.State == joined && (ok || slices.Contains(s.legacy, r.Name)) {
 		return !answer.HasNext
@@ -88,8 +90,8 @@ func (a *authority) lagsBehind(r *record, s survey) bool {
 
 var errNoRotation = errors.New("the CA's key has never been rotated; start with \"sluice mesh rotate\"")
 
-// FinishRotation ends the trust in the old key. Unless forced, it refuses while a site or client has no new certificate.
-// It returns those that are left behind.
+// FinishRotation ends the trust in the old key. Unless forced, it refuses while a site or client has no new certificate. It
+// returns the sites, clients and invitations that are left behind.
 func (d Dir) FinishRotation(ctx context.Context, force bool) (left Rotation, err error) {
 	if err := d.withAuthority(func(*authority) error { return nil }); err != nil {
 		return left, err
@@ -166,7 +168,8 @@ func (a *authority) followNames() {
 	}
 }
 
-// afterRotation does what follows from the published end of a rotation.
+// afterRotation updates the CA's keys, the site's certificates and the document's signature, once the end of a rotation is
+// published.
 func (a *authority) afterRotation() error {
 	if err := a.settleKeys(); err != nil {
 		return err
@@ -228,7 +231,7 @@ func (d Dir) foreignCAs() (blocks []byte) {
 	return blocks
 }
 
-// Names lists names for a message, which stays short.
+// Names joins names for use in a message. It shortens a long list.
 func Names(names []string) string {
 	const most = 20
 	if len(names) > most {

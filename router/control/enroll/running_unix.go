@@ -9,7 +9,8 @@ import (
 	"syscall"
 )
 
-// lockShared returns nil if it has failed. The lock is shared because a reload may overlap two members.
+// lockShared takes a shared lock on a file. It returns the function that unlocks it, or nil if it has failed. The lock is
+// shared because two Members may overlap during a reload.
 func lockShared(path string) (unlock func()) {
 	f, err := tryLock(path, syscall.LOCK_SH)
 	if err != nil {
@@ -18,7 +19,8 @@ func lockShared(path string) (unlock func()) {
 	return func() { _ = f.Close() }
 }
 
-// mayBeLocked is false only if it is certain that nobody holds the lock.
+// mayBeLocked reports whether a process may hold a lock on the file. It is false only if the file is certainly unlocked or
+// missing.
 func mayBeLocked(path string) bool {
 	f, err := tryLock(path, syscall.LOCK_EX)
 	if err == nil {

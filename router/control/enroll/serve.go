@@ -17,7 +17,7 @@ const (
 	maxConcurrent = 8 // certificate requests that are processed or relayed at once
 
 	maxSmallResponse  = 64 << 10 // bytes
-	maxLargeResponses = 32       // that are being written at once
+	maxLargeResponses = 32       // larger responses that are being written at once
 
 	errBusy   refusal = "the router is busy with other certificate requests; try again"
 	errNoCA   refusal = "the router that holds the mesh's CA cannot be reached; try again when it runs"
@@ -65,8 +65,8 @@ func (m *Member) Serve(ctx context.Context, p listen.Peer) bool {
 	return true
 }
 
-// respond limits how many large responses wait for their readers. Refusals have their own limit, so that a revoked site
-// cannot hold up the others.
+// respond writes a response, and limits how many large responses wait for their readers. Refusals have their own limit, so
+// that a revoked site cannot hold up the other sites.
 func (m *Member) respond(c net.Conn, response message) {
 	if len(response.CRL)+len(response.Document) > maxSmallResponse {
 		slots := m.granting
@@ -83,7 +83,7 @@ func (m *Member) respond(c net.Conn, response message) {
 	_ = write(c, response)
 }
 
-// refuse logs why a request has failed, and returns what the requester may know of that.
+// refuse logs why a request has failed, and returns the response, which has only the reason that the requester may see.
 func (m *Member) refuse(peer string, partial message, err error) message {
 	log := m.opts.Log.Sample(m.opts.Throttle)
 	log.Warn().Str("peer", peer).Err(err).Msg("certificate request refused")

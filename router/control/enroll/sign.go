@@ -5,14 +5,15 @@ import (
 	"fmt"
 )
 
-// sign answers a request at the CA. Only one that earns a new certificate locks and reads the directory.
+// sign answers a certificate request at the CA. It uses the cache, and locks and reads the directory only if it has to issue
+// a new certificate.
 func (m *Member) sign(q *request, from string) (response message, err error) {
 	c, name := m.cached(), q.csr.Subject.CommonName
 	if c.err != nil {
 		return message{}, c.err
 	}
 	v, err := m.dir.review(c.sites, q)
-	if errors.Is(err, errRevoked) && q.WantCRL { // so that a former holder of the CA learns of it
+	if errors.Is(err, errRevoked) && q.WantCRL { // so that a former holder of the CA learns of its revocation
 		response.CRL = c.crl.Raw
 	}
 	if err != nil {

@@ -14,36 +14,37 @@ import (
 const (
 	kindSurvey = "ca-survey"
 
-	surveyWait    = 3 * time.Second // for a list, a certificate or a probe
+	surveyWait    = 3 * time.Second // how long a site waits for a CRL, a certificate or a probe
 	surveyPoll    = 50 * time.Millisecond
-	maxNeighbours = 200 // in a status
+	maxNeighbours = 200 // the limit on connected peers in a status
 )
 
-// A surveyRequest asks a site what a command at the CA has achieved.
+// A surveyRequest asks a site for its status, so that a command at the CA can check its effect.
 type surveyRequest struct {
 	Number      stamp  `json:"number"`                // of the list to wait for
-	WaitForNext bool   `json:"waitForNext,omitempty"` // also for the certificate from the next CA
-	Without     string `json:"without,omitempty"`     // probe the sites that it would connect to if this one were revoked
+	WaitForNext bool   `json:"waitForNext,omitempty"` // also wait for the certificate from the next CA
+	Without     string `json:"without,omitempty"`     // probe the sites to connect to if the named site were revoked
 }
 
 type status struct {
-	Number  stamp  `json:"number"` // of the list that it has stored
+	Number  stamp  `json:"number"` // of the CRL that the site has stored
 	Holder  string `json:"holder"`
 	HoldsCA bool   `json:"holdsCA,omitempty"`
 	HasNext bool   `json:"hasNext,omitempty"`
-	// Peers are the interior and legacy sites that it is connected to, and those that a probe has reached.
+	// Peers are the interior and legacy sites that the site is connected to, and the sites that a probe has reached.
 	Peers []string `json:"peers,omitempty"`
 }
 
 // A survey is the status of every site.
 type survey struct {
-	err            error // why nobody was asked
+	err            error // why the sites could not be asked
 	list           *crl
 	answers        map[string]status
 	legacy, silent []string
 }
 
-// survey asks every site, once it has the directory's list. The directory must not be locked.
+// survey asks every site for its status. Each site waits briefly for the directory's CRL before it answers. The directory
+// must not be locked.
 func (d Dir) survey(ctx context.Context, q surveyRequest) (s survey) {
 	if _, s.list, s.err = d.readTrust(); s.err != nil {
 		return s
@@ -110,7 +111,7 @@ func (m *Member) serveSurvey(ctx context.Context, r overlay.Request) ([]byte, er
 	return json.Marshal(s)
 }
 
-// probe returns the sites, other than the known ones, that answer at their addresses.
+// probe dials the sites that are not in known, and returns the names of the sites that answer.
 func (m *Member) probe(ctx context.Context, sites []Site, known []string) []string {
 	reached := make([]string, len(sites))
 	var wg sync.WaitGroup

@@ -15,7 +15,7 @@ const (
 	stableAfter = 30 * time.Second // a connection that has lasted this long is made again without back-off
 	minPause    = 250 * time.Millisecond
 	maxPause    = 5 * time.Second
-	maxFailures = 4 // in a row, at which an exchange is reported as failing
+	maxFailures = 4 // consecutive failures after which an exchange is reported as failing
 )
 
 // Follow connects the overlay along a connector's route, and uses it for certificate requests, until ctx is done.
@@ -91,7 +91,7 @@ func (m *Member) newNode() *overlay.Node {
 	return n
 }
 
-// runOverlay tells the overlay of each new CRL, and serves the commands' requests, until ctx is done.
+// runOverlay notifies the overlay of each new CRL, and serves the commands' requests, until ctx is done.
 func (m *Member) runOverlay(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -123,7 +123,8 @@ func (m *Member) storeReceived() {
 	}
 }
 
-// serveSite runs either end of protoCRL. It calls working, which is nil for an accepted connection, once the peer has spoken.
+// serveSite runs either end of a protoCRL connection. It calls working, which is nil for an accepted connection, once the
+// peer has sent something.
 func (m *Member) serveSite(ctx context.Context, p listen.Peer, working func()) error {
 	defer func() { _ = p.Conn.Close() }()
 	name, role, err := m.Peer(p.TLS)

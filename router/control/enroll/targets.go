@@ -9,7 +9,8 @@ import (
 // Limits on the sites that one router connects to.
 var maxTargets = map[string]int{Interior: 8, Edge: 3}
 
-// Targets returns the sites to connect to: the oldest that have an address. If two both have one, the newer connects.
+// Targets returns the sites to connect to, which are the oldest sites that have an address. Of two sites that both have an
+// address, the newer connects to the older.
 func (m *Member) Targets() []Site { return m.targets("") }
 
 func (m *Member) targets(without string) (sites []Site) {

@@ -36,7 +36,7 @@ func (t Token) Encode() string {
 	return tokenPrefix + base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
 }
 
-// key depends on every field, so an altered token proves nothing.
+// key returns the HMAC key of the token. It depends on every field, so an altered token does not produce a valid proof.
 func (t Token) key() []byte {
 	sum := sha256.Sum256(t.payload())
 	return sum[:]
@@ -50,7 +50,7 @@ func proof(key, csr []byte) []byte {
 
 var errDamagedToken = errors.New("the token is incomplete or has been altered; copy it again from the output of \"sluice mesh invite\"")
 
-// decodeToken reads exactly what follows tokenPrefix.
+// decodeToken decodes the text that follows tokenPrefix, which must have no other characters.
 func decodeToken(text string) (t Token, err error) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(text)
 	end := len(b) - crc32.Size

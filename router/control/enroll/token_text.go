@@ -14,9 +14,9 @@ var (
 	errSeveralTokens = errors.New("the text has several different tokens; pass only the one for this site")
 	errLongText      = errors.New("the text is too long to search for a token; pass only the token")
 
-	// tokenStart allows the capital letter of a sentence.
+	// tokenStart matches tokenPrefix in any case, because it may have been capitalised at the start of a sentence.
 	tokenStart = regexp.MustCompile(`(?i)` + regexp.QuoteMeta(tokenPrefix))
-	// autocorrect undoes what word processors make of hyphens.
+	// autocorrect restores the hyphens that word processors replace by dashes.
 	autocorrect = strings.NewReplacer("\u2010", "-", "\u2011", "-", "\u2013", "--", "\u2014", "--")
 )
 
@@ -43,7 +43,7 @@ func ParseToken(text string) (Token, error) {
 	return token, err
 }
 
-// tokenRune drops what cannot be part of a token, for strings.Map.
+// tokenRune is a mapping for strings.Map that drops the characters that cannot be part of a token.
 func tokenRune(c rune) rune {
 	if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '-' || c == '_' || c == '.' {
 		return c
@@ -51,7 +51,7 @@ func tokenRune(c rune) rune {
 	return -1
 }
 
-// leadingToken returns the token that text, which follows a prefix, begins with.
+// leadingToken returns the token at the start of text, which is the text after a tokenPrefix.
 func leadingToken(text string) (Token, bool) {
 	for end := range min(len(text), maxToken) {
 		if t, err := decodeToken(text[:end+1]); err == nil {

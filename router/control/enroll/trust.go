@@ -18,7 +18,8 @@ type trust struct {
 
 var errSignature = errors.New("it is not signed by the mesh's CA")
 
-// statement keeps a signature for one kind of item from being valid for another, or for a certificate.
+// statement returns the bytes that are signed for an item. Their prefix keeps a signature for one kind of item from being
+// valid for another kind, or for a certificate.
 func statement(kind string, payload []byte) []byte {
 	return slices.Concat([]byte("sluice mesh "+kind+"\x00"), payload)
 }
@@ -73,11 +74,12 @@ func namesIssuer(c *x509.Certificate, cas ...*x509.Certificate) bool {
 	return slices.ContainsFunc(cas, func(ca *x509.Certificate) bool { return ca != nil && bytes.Equal(c.RawIssuer, ca.RawSubject) })
 }
 
-// A lineage is every CA that a mesh has had, oldest first. It is empty until the first rotation. With it, whoever trusts
-// one of them can verify a list from a later one. Cross-certificates would not do: no CA may have another below it.
+// A lineage lists every CA that a mesh has had, oldest first. It is empty until the first rotation. With it, a site or
+// client that trusts one of these CAs can verify a CRL from a later CA. Cross-certificates would not work, because no CA may
+// have another CA below it.
 type lineage struct {
 	CAs      []successor `json:"cas,omitempty"`
-	Rotating bool        `json:"rotating,omitempty"` // the last has not taken over yet
+	Rotating bool        `json:"rotating,omitempty"` // the last CA has not taken over yet
 }
 
 type successor struct {
@@ -87,7 +89,7 @@ type successor struct {
 
 const kindSuccessor = "successor"
 
-// follow returns what to trust for somebody who has trusted ca so far. It never leads back to an earlier CA.
+// follow returns the CAs to trust, for a site or client that has trusted ca so far. It never leads back to an earlier CA.
 func (g lineage) follow(ca *x509.Certificate) (t trust, err error) {
 	if len(g.CAs) == 0 {
 		return trust{ca: ca}, nil

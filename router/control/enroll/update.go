@@ -2,7 +2,7 @@ package enroll
 
 import "fmt"
 
-// An Update changes a site's settings. What is nil stays.
+// An Update changes a site's settings. A nil field leaves its setting unchanged.
 type Update struct {
 	Address     *Address
 	ClientHosts *[]string // from ParseClientHosts, or empty

@@ -20,8 +20,8 @@ const (
 )
 
 const (
-	maxRequest      = 2 << 10 // from anybody
-	maxMessage      = 8 << 20 // from an authenticated site
+	maxRequest      = 2 << 10 // bytes, from an unauthenticated peer
+	maxMessage      = 8 << 20 // bytes, from an authenticated site
 	requestTimeout  = 5 * time.Second
 	responseTimeout = 30 * time.Second
 )
@@ -35,8 +35,8 @@ type request struct {
 	Relays []string `json:"relays,omitempty"`
 	// Hops counts how often it has been passed on, including into dead ends.
 	Hops uint `json:"hops,omitempty"`
-	// Guessed says that the CSR's address is just the local end of this connection. The first server
-	// sets Unreachable if it sees another one, as behind NAT.
+	// Guessed says that the CSR's address is just the local end of this connection. The first server sets Unreachable if it
+	// sees a different source address, as it does behind NAT.
 	Guessed     bool `json:"guessed,omitempty"`
 	Unreachable bool `json:"unreachable,omitempty"`
 	// Next asks for a certificate from the next CA, during a rotation.

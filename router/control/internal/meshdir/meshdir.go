@@ -11,7 +11,7 @@ import (
 	"sync"
 )
 
-// Every mesh directory has these files. By them, those of other routers are recognized too.
+// Every mesh directory has these files. The directories of other routers are recognized by them too.
 const (
 	VersionFile = "mesh.json"
 	KeyFile     = "site.key"
@@ -22,7 +22,7 @@ const ListenerRole = "listener"
 
 const maxAdmitted = 1 << 16
 
-// The errors complete "PATH: ".
+// The texts of these errors are written to follow "PATH: ".
 var (
 	errInside  = errors.New("it leads into a mesh directory, which management may not use")
 	errAbove   = errors.New("it contains a mesh directory, which management may not use")

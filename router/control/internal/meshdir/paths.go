@@ -15,8 +15,9 @@ const (
 	maxLinks  = 64 // more than any kernel follows
 )
 
-// inside reports whether path is a mesh directory or leads into one. File describes what it leads to,
-// and may be nil. Comparing that catches hard links, and cannot be raced by changing a symbolic link.
+// inside reports whether path is a mesh directory or leads into one. file describes the file that path leads to, and may be
+// nil. Comparing file with the entries of protected directories catches hard links, and cannot be raced by changing a
+// symbolic link.
 func inside(path string, file fs.FileInfo) bool {
 	if file != nil && anyProtected(func(dir string) bool { return hasEntry(dir, file) }) {
 		return true
@@ -49,7 +50,7 @@ func contains(outer fs.FileInfo, dir string) bool {
 }
 
 func hasEntry(dir string, file fs.FileInfo) bool {
-	entries, _ := os.ReadDir(dir) // one that is gone has nothing to protect
+	entries, _ := os.ReadDir(dir) // a directory that is gone has nothing to protect
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return is(filepath.Join(dir, e.Name()), file) })
 }
 

@@ -12,7 +12,8 @@ const (
 	renewalGrace = 24 * time.Hour
 )
 
-// RenewalTime is early in a certificate's life, to leave most of it for an outage of the CA.
+// RenewalTime returns when c is due for renewal: after a third of its lifetime, which leaves the rest for an outage of the
+// CA.
 func RenewalTime(c *x509.Certificate) time.Time {
 	issued := c.NotBefore.Add(ClockSkew)
 	return issued.Add(c.NotAfter.Sub(issued) / 3)

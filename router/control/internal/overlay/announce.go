@@ -2,11 +2,13 @@ package overlay
 
 import "maps"
 
-// An announcer decides what a neighbour has yet to be told. It belongs to the link's writer.
+// An announcer tracks which state has been announced to a neighbour, and produces the frames that update it. It belongs to
+// the link's writer.
 type announcer struct {
 	*link
 	announced *state
-	// For a legacy site: the CRL that was in force when the connection began, until it is sent, and the last one's number.
+	// For a legacy site: crl is the CRL that was in force when the connection began, until it is sent, and crlNumber is the
+	// number of the last CRL sent.
 	crl       []byte
 	crlNumber uint64
 }

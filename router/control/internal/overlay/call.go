@@ -6,7 +6,7 @@ import (
 	"sluice/router/internal/base/lock"
 )
 
-// calls are those that wait for the peer's answers.
+// calls holds the calls on one link that wait for the peer's answers.
 type calls struct {
 	mu      lock.Mutex[calls]
 	last    uint64
@@ -15,8 +15,8 @@ type calls struct {
 
 // A call queues its answers, so that the link's reader never waits for the caller.
 type call struct {
-	limit   int // of the size of an answer
-	allowed int // further answers
+	limit   int // the maximum size of an answer, in bytes
+	allowed int // how many more answers are accepted
 	queue   []frame
 	arrived chan struct{}
 }
@@ -38,7 +38,8 @@ func (cs *calls) close(id uint64) {
 	delete(cs.waiting, id)
 }
 
-// deliver drops what is late, or more than the call allows.
+// deliver queues an answer for its call. It drops answers that arrive after the call has ended, or exceed the allowed
+// number.
 func (cs *calls) deliver(f frame) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -64,7 +65,7 @@ func (cs *calls) take(c *call) (answers []frame) {
 	return answers
 }
 
-// call sends f, and passes up to count answers of up to limit bytes to each, until the peer ends the call.
+// call sends f, and calls each for up to count answers of up to limit bytes, until the peer ends the call.
 func (l *link) call(ctx context.Context, f frame, count, limit int, each func(frame)) error {
 	c := &call{limit: limit, allowed: count, arrived: make(chan struct{}, 1)}
 	f.Call = l.calls.open(c)

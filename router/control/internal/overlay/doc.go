@@ -18,8 +18,8 @@
 // # Trust
 //
 // Interior sites relay, and vouch for the origin of a request and the sender of a reply. They can read and forge
-// both, as they can manage every router. What needs the CA's authority must be signed, and what one site alone may
-// read must be encrypted. Edge sites never relay, send requests only to the CA, speak only in their own name, are
+// both, as they can manage every router. Data that needs the CA's authority must be signed, and data that only one site
+// may read must be encrypted. Edge sites never relay, send requests only to the CA, speak only in their own name, are
 // rate limited, and get secrets only if the [View] says so.
 //
 // # Frames

@@ -13,7 +13,7 @@ import (
 // floods remembers the latest flooded requests.
 type floods struct {
 	mu    lock.Mutex[floods]
-	known map[string]*link // to the link whose offer was taken; nil once the request has arrived
+	known map[string]*link // by flood ID, the link whose offer was accepted; nil once the request has arrived
 	order []string
 }
 
@@ -55,7 +55,8 @@ func (fs *floods) addLocked(id string, l *link) bool {
 // errBehindLegacy replaces ErrNoAnswer in a mesh with interior legacy sites.
 var errBehindLegacy = fmt.Errorf("%w; it is offline, or connected only through sites that are too old for this", ErrNoAnswer)
 
-// collect floods a request from its origin, until the sites have all answered.
+// collect floods a request from its origin, and returns a Reply for each of the sites. It returns early once all have
+// answered.
 func (n *Node) collect(ctx context.Context, f frame, sites []string) []Reply {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -135,7 +136,8 @@ func (l *link) floodTo(ctx context.Context, f frame, reply func(frame)) {
 	}
 }
 
-// pass returns why the neighbour has not taken the request.
+// pass forwards a flooded request to the neighbour, and passes its answers to reply. The error says why the neighbour has
+// not taken the request.
 func (l *link) pass(ctx context.Context, f frame, reply func(frame)) error {
 	if l.isLegacy() {
 		return ErrTooOld

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// An op says what a frame is for. Frames with an unknown one are ignored, for the sake of later versions.
+// An op says what a frame is for. Frames with an unknown op are ignored, so that later versions can add ops.
 type op string
 
 const (
@@ -36,19 +36,19 @@ type frame struct {
 	Edge    bool     `json:"edge,omitempty"` // the origin is an edge site
 	Timeout int64    `json:"timeoutMs,omitempty"`
 
-	Code  string `json:"code,omitempty"` // see codes
+	Code  string `json:"code,omitempty"` // an error, as a key of codes, or codeFailed
 	Error string `json:"error,omitempty"`
 
 	BodySize   uint32 `json:"bodySize,omitempty"`
 	SecretSize uint32 `json:"secretSize,omitempty"`
-	// They follow the JSON unencoded, so that all connections share one copy.
+	// body and secret follow the JSON unencoded, so that all connections can share one copy of them.
 	body, secret []byte
 }
 
-// state is what a site announces to a neighbour.
+// state holds the item numbers and the route to the CA that a site announces to a neighbour.
 type state struct {
 	Items map[string]uint64 `json:"items,omitempty"`
-	Route *route            `json:"route,omitempty"` // absent if it has none, or is an edge site
+	Route *route            `json:"route,omitempty"` // absent if the site has no route, or is an edge site
 }
 
 func (f *frame) size() int { return len(f.body) + len(f.secret) }
@@ -68,7 +68,7 @@ func writeFrame(c net.Conn, f frame) error {
 	return err
 }
 
-// readFrame also returns the number of bytes read.
+// readFrame reads one frame. It also returns the size of its header, body and secret, in bytes.
 func readFrame(r io.Reader, headerLimit uint32) (f frame, n int, err error) {
 	var size uint32
 	if err := binary.Read(r, binary.BigEndian, &size); err != nil {
@@ -99,7 +99,7 @@ func readFrame(r io.Reader, headerLimit uint32) (f frame, n int, err error) {
 	return f, len(header) + f.size(), err
 }
 
-// readBytes allocates as the bytes arrive, not by what the peer has announced.
+// readBytes reads size bytes. It allocates as they arrive, and does not trust the size that the peer has announced.
 func readBytes(r io.Reader, size uint32) ([]byte, error) {
 	if size == 0 {
 		return nil, nil

@@ -23,7 +23,7 @@ type Item struct {
 
 type item struct {
 	Item
-	turn chan struct{} // held while it is fetched
+	turn chan struct{} // a semaphore that is held while the item is fetched
 }
 
 // Spread registers an item. Items are fetched in this order, after the CRL.
@@ -72,7 +72,7 @@ func (n *Node) refused(item string, from Site, err error) {
 func (l *link) serveFetch(f frame, reply func(frame)) error {
 	for _, i := range l.node.itemsFor(l.Site) {
 		if number, data := i.Current(); i.Name == f.Name && number > 0 {
-			l.node.charge(l.Site, len(data)) // the reader waits for it
+			l.node.charge(l.Site, len(data)) // the link's reader waits out this charge
 			reply(frame{body: data})
 			return nil
 		}
@@ -83,18 +83,19 @@ func (l *link) serveFetch(f frame, reply func(frame)) error {
 // A failure is an attempt to fetch an item that did not bring the announced number.
 type failure struct {
 	number uint64
-	own    map[string]uint64 // the numbers of this site then
+	own    map[string]uint64 // this site's own item numbers at the time of the failure
 	pause  time.Duration
 	retry  time.Time
 }
 
-// A fetcher brings the newer items of one neighbour.
+// A fetcher fetches the items of which one neighbour has a newer version.
 type fetcher struct {
 	*link
 	failures map[string]failure
 }
 
-// fetch runs until ctx is done. The CRL and its number are those from when the connection began.
+// fetch fetches newer items from the neighbour until ctx is done. crl and number describe the CRL that was in force when the
+// connection began.
 func (l *link) fetch(ctx context.Context, number uint64, crl []byte) {
 	f := fetcher{l, map[string]failure{}}
 	for retry := (<-chan time.Time)(nil); ; {
@@ -108,7 +109,8 @@ func (l *link) fetch(ctx context.Context, number uint64, crl []byte) {
 		if p != current {
 			continue
 		}
-		// A restored CA may have signed a higher number already, and would never ask for what it has lost.
+		// A restored CA may have signed a higher number already, and would then never fetch the older CRL that has the state
+		// it has lost.
 		if crl != nil && remote.holdsCA(l.Name) && remote.Items[l.node.opts.CRL.Name] > number {
 			l.send(ctx, frame{Op: opPush, body: crl})
 		}
@@ -121,7 +123,7 @@ func (l *link) fetch(ctx context.Context, number uint64, crl []byte) {
 
 func (s state) holdsCA(site string) bool { return s.Route != nil && s.Route.CA == site }
 
-// catchUp returns when to try again, or zero.
+// catchUp fetches each item of which the neighbour has a newer version. It returns when to retry a failed fetch, or zero.
 func (f *fetcher) catchUp(ctx context.Context) (next time.Time) {
 	self := f.node.opts.Self
 	for _, i := range f.node.itemsFor(self) {

@@ -33,14 +33,14 @@ const (
 	maxInbound     = 4    // connections from one site, each of which can hold MaxSize
 	maxHops        = 255  // of a request
 	maxServing     = 64   // requests in progress from one interior neighbour
-	maxServingEdge = 4    // the same from one edge site
+	maxServingEdge = 4    // requests in progress from one edge site
 	maxFromEdges   = 16   // requests in progress from all edge sites together
-	maxFloods      = 4096 // that a site remembers, to recognize duplicates
+	maxFloods      = 4096 // flooded requests that a site remembers, to recognize duplicates
 	maxReplies     = 8192 // to one flooded request: twice the sites that a mesh can have
 )
 
-// An edge site pays for each frame, and for the bytes that it sends or fetches, with time. Beyond the burst, its
-// frames are read at that pace: 50 frames or 1 MiB a second.
+// Edge sites are rate limited. Each frame, and each byte that a site sends or fetches, costs an amount of time. Once it has
+// used up edgeBurst, its frames are read at that pace: 50 frames or 1 MiB a second.
 const (
 	frameCost = 20 * time.Millisecond
 	byteCost  = time.Second / (1 << 20)

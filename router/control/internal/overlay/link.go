@@ -13,8 +13,8 @@ import (
 type Peer struct {
 	Site
 	Dialled bool // by this site
-	// Check fails once the peer is no longer trusted. It is then sent the CRL that says so, for its log and for the sites
-	// behind it, and nothing else.
+	// Check returns an error once the peer is no longer trusted. The peer is then sent only the CRL that says so, for its
+	// log and for the sites behind it.
 	Check func() error
 	// Working is called when the peer has sent a valid first frame. It may be nil.
 	Working func()
@@ -22,7 +22,7 @@ type Peer struct {
 	Stop <-chan struct{}
 }
 
-// A protocol is what a peer speaks. Its first frame decides that, once.
+// A protocol is the version of the overlay protocol that a peer uses. The peer's first frame decides it, once.
 type protocol int
 
 const (
@@ -72,7 +72,7 @@ func (n *Node) Serve(ctx context.Context, c net.Conn, p Peer) error {
 	if err := n.add(l); err != nil {
 		return err
 	}
-	number, crl := n.opts.CRL.Current() // before the peer's can replace it
+	number, crl := n.opts.CRL.Current() // read before the peer's CRL can replace it
 	l.workers.Go(func() { stop(l.write(running, &announcer{link: l, crl: crl, crlNumber: number})) })
 	l.workers.Go(func() { stop(l.read(running)) })
 	l.workers.Go(func() { l.fetch(running, number, crl) })
@@ -116,7 +116,7 @@ func (n *Node) remove(l *link) {
 	}
 }
 
-// status returns what the peer has said about itself.
+// status returns the peer's protocol, and the state that it has last announced.
 func (l *link) status() (protocol, state) {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()
@@ -131,7 +131,7 @@ func (l *link) setStatus(p protocol, s state) {
 	}
 }
 
-// send reports false if the frame was not taken for writing.
+// send hands a frame to the writer. It returns false if ctx or the link has ended first.
 func (l *link) send(ctx context.Context, f frame) bool {
 	select {
 	case l.out <- f:
@@ -249,7 +249,8 @@ func (l *link) dispatch(ctx context.Context, f frame) {
 	}
 }
 
-// serve answers a call of the peer, without holding up the reader unless the peer has too many.
+// serve answers a call of the peer in a new goroutine. If the peer has too many calls in progress, it replies ErrBusy
+// instead, which may block the reader.
 func (l *link) serve(ctx context.Context, f frame) {
 	if !acquire(l.serving) {
 		l.send(ctx, frame{Op: opDone, Call: f.Call, Code: codeOf(ErrBusy)})

@@ -6,7 +6,7 @@ type Neighbour struct {
 	Legacy bool
 }
 
-// Neighbours returns them in no order.
+// Neighbours returns the connected sites, in no particular order.
 func (n *Node) Neighbours() (all []Neighbour) {
 	for _, l := range n.neighbours() {
 		all = append(all, Neighbour{l.Site, l.isLegacy()})

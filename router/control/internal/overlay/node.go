@@ -17,8 +17,8 @@ type Site struct {
 
 // A View is the membership of the mesh, by the CRL in force.
 type View struct {
-	CA      string // the site that holds it
-	Sites   []Site // that have joined
+	CA      string // the site that holds the CA
+	Sites   []Site // the sites that have joined
 	Revoked []string
 }
 
@@ -27,17 +27,17 @@ type Options struct {
 	Self Site
 	// View is called by New and Changed.
 	View func() View
-	// CRL is the one item that legacy and revoked sites get too. At the CA, its Accept is also given the older CRL of
-	// a neighbour that connects, which may hold what a restored CA has lost.
+	// CRL is the only item that legacy and revoked sites get too. At the CA, its Accept is also given the older CRL of a
+	// neighbour that connects, which may hold state that a restored CA has lost.
 	CRL Item
-	// Refused is told when an item from a neighbour is not accepted, once for each number. It may be nil.
+	// Refused is called when an item from a neighbour is not accepted, once for each number. It may be nil.
 	Refused func(item string, from Site, err error)
 }
 
 // A Node is one site's end of the overlay.
 type Node struct {
 	opts      Options
-	fromEdges chan struct{} // slots for their requests
+	fromEdges chan struct{} // semaphore for the requests of all edge sites
 	floods    floods
 	refresh   refresher
 
@@ -48,10 +48,10 @@ type Node struct {
 	links    map[*link]struct{}
 	route    *route
 	inbound  map[string]int       // accepted connections, by site
-	paid     map[string]time.Time // until when each edge site has used its allowance
+	paid     map[string]time.Time // by edge site, the time until which it has used its rate allowance
 }
 
-// A refresher orders the calls of Changed, so that the last view stays.
+// A refresher serializes the calls of Changed, so that an older view cannot overwrite a newer one.
 type refresher struct{ mu lock.Mutex[refresher] }
 
 // members is an indexed View.
@@ -102,7 +102,8 @@ func (n *Node) view() *members {
 	return n.members
 }
 
-// getsSecrets takes the role from the site's certificate, and the mark from the view.
+// getsSecrets reports whether a site may get secrets. The role comes from the site's certificate, and an edge site's
+// permission from the view.
 func (n *Node) getsSecrets(s Site) bool { return !s.Edge || n.view().byName[s.Name].Secrets }
 
 // neighbours returns one link to each connected site: the newest, since an older one may be dead.
@@ -118,7 +119,8 @@ func (n *Node) neighbours() []*link {
 	return slices.Collect(maps.Values(newest))
 }
 
-// charge bills an edge site, across its connections, and returns how long it has to wait.
+// charge counts a frame of this size against an edge site's rate limit, across its connections, and returns how long the
+// site has to wait.
 func (n *Node) charge(s Site, bytes int) time.Duration {
 	if !s.Edge {
 		return 0

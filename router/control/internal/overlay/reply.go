@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Why a site has not served a request. Their texts follow the site's name.
+// These errors say why a site has not served a request. Their texts are written to follow the site's name.
 var (
 	ErrNoAnswer = errors.New("did not answer")
 	ErrTooOld   = errors.New("runs a version of sluice that is too old for this")
@@ -25,7 +25,7 @@ const codeFailed = "failed" // any other error
 type Reply struct {
 	Site string
 	Body []byte
-	Err  error // from another site it keeps its text, and its identity only if it is one of this package's
+	Err  error // an error from another site keeps its text, but matches errors.Is only if it is one of this package's errors
 }
 
 func codeOf(err error) string {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Destinations of a request besides the name of a site, which cannot be either of them.
+// ToCA and ToAll are the destinations of a request other than a single site. No site can have either as its name.
 const (
 	ToCA  = "$ca"
 	ToAll = "$all"
@@ -27,7 +27,7 @@ type Request struct {
 // An Origin says which sites may make a kind of request.
 type Origin int
 
-// Each origin includes those before it.
+// Each origin includes the origins before it.
 const (
 	FromCA Origin = iota
 	FromInterior
@@ -37,7 +37,7 @@ const (
 // A Handler serves one kind of request.
 type Handler struct {
 	From Origin
-	// Gateway has a request for the CA served by a site that has dialled a legacy site, if there is no other way.
+	// Gateway lets a site that has dialled a legacy site serve a request for the CA, if there is no other route to the CA.
 	Gateway bool
 	// Serve must return when its context is done. Calls are concurrent.
 	Serve func(context.Context, Request) ([]byte, error)
@@ -100,7 +100,7 @@ func (m *members) addressedBy(to string) []string {
 	return []string{to}
 }
 
-// admit decides whether a request may be made, relayed or served. Every site on its way asks.
+// admit decides whether a request may be made, relayed or served. Every site on the request's path calls it.
 func (n *Node) admit(f *frame) error {
 	m, origin := n.view(), f.Path[0]
 	h, known := n.handler(f.Name) // a relay may be older than both ends
@@ -196,7 +196,8 @@ func (l *link) isLegacy() bool {
 	return p == legacy
 }
 
-// outgoing returns a request as the peer may see it.
+// outgoing prepares a request for the peer. It sets the remaining timeout, and removes the secret if the peer gets no
+// secrets.
 func (l *link) outgoing(ctx context.Context, f frame) frame {
 	deadline, _ := ctx.Deadline()
 	if f.Timeout = time.Until(deadline).Milliseconds(); !l.node.getsSecrets(l.Site) {

@@ -2,7 +2,7 @@ package overlay
 
 import "slices"
 
-// A route is a site's way to the CA.
+// A route describes a site's path to the CA.
 type route struct {
 	CA   string `json:"ca"` // sites disagree about it while it moves
 	Hops uint   `json:"hops,omitempty"`
@@ -24,7 +24,8 @@ func (r *route) equal(other *route) bool {
 	return r == other || r != nil && other != nil && *r == *other
 }
 
-// bestRouteLocked returns the best route that avoids some sites, and its first link. That is nil if the route ends here.
+// bestRouteLocked returns the best route to the CA that does not begin with one of the sites in avoid, and its first link.
+// The link is nil if the route ends at this site. The caller holds n.mu.
 func (n *Node) bestRouteLocked(avoid []string) (best *route, via *link) {
 	ca := n.members.CA
 	if ca == n.opts.Self.Name {
@@ -64,8 +65,8 @@ func (n *Node) updateRouteLocked() {
 	}
 }
 
-// routeFor returns what to announce to a neighbour. Edge sites learn only whether the CA is here, so that they are spared
-// the announcements of interior sites that count up their distance to a CA that has stopped.
+// routeFor returns the route to announce to a neighbour. Edge sites learn only whether the CA is here, so that they are
+// spared the announcements of interior sites that count up their distance to a CA that has stopped.
 func (n *Node) routeFor(s Site) *route {
 	n.mu.Lock()
 	defer n.mu.Unlock()

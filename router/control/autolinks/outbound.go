@@ -5,14 +5,14 @@ import (
 	"sluice/router/control/config"
 )
 
-// outbound finds the addresses that have an out auto-link, in whatever phase. Their sections do not matter, since other routers
-// may lack them. It is guarded by Agent.mu.
+// outbound tracks the addresses that have an out auto-link, in any phase. Address sections are not considered, because other
+// routers may lack them. It is guarded by Agent.mu.
 type outbound struct {
-	links   map[string]int // out auto-links, by the address that they serve
+	links   map[string]int // the number of out auto-links, by the address that they serve
 	changed map[string]struct{}
 }
 
-// count notes an auto-link that comes (n = 1) or goes (-1).
+// count records that an auto-link has been added (n = 1) or removed (n = -1).
 func (u *outbound) count(cfg *config.AutoLink, self address.Identity, n int) {
 	if cfg.In {
 		return

@@ -6,8 +6,8 @@ import (
 	"sluice/router/internal/broker/pool"
 )
 
-// place gives each job the connection that it runs on, and returns those that can run now. An
-// attach waits in a.unplaced while its connection is being dialed.
+// place assigns each job the connection that it runs on, and returns the jobs that can run now. An attach waits in
+// a.unplaced while its connection is being dialed.
 func (a *Agent) place(jobs []job) (ready []job) {
 	for _, j := range jobs {
 		if _, attach := j.Action.(Attach); attach {

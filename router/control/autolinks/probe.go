@@ -19,7 +19,7 @@ import (
 
 const capQueue amqp.Symbol = "queue"
 
-// A nodeKind is what a probe has found out.
+// A nodeKind is the result of a probe: the kind of node that an address names at the broker.
 type nodeKind uint8
 
 const (
@@ -28,8 +28,8 @@ const (
 	nodeOther // a multicast address, or one that the router may not receive from
 )
 
-// needsProbe reports whether the capability of an auto-link is left to the router. A fully qualified queue name says
-// which queue is meant.
+// needsProbe reports whether the router has to probe Artemis to choose the capability of an auto-link. A fully qualified
+// queue name (with "::") needs no probe, because it says which queue is meant.
 func needsProbe(c *transport.Conn, cfg *config.AutoLink) bool {
 	subscribes := durabilities[cfg.Durability] != 0
 	return cfg.Capabilities == "" && !subscribes && !strings.Contains(cfg.At(), "::") && links.IsArtemis(c)
@@ -42,7 +42,7 @@ type probe struct {
 	ended func(nodeKind)
 }
 
-// probe attaches one in place of the link of l.
+// probe attaches a probe link in place of the auto-link of l, and notifies the agent of the result when the probe ends.
 func (a *Agent) probe(l *carrier, cfg *config.AutoLink, release func()) (err error) {
 	p := &probe{kind: nodeOther, ended: func(kind nodeKind) {
 		l.session.End(nil)

@@ -11,14 +11,14 @@ import (
 	"sluice/router/control/config"
 )
 
-// A queueKey is what an auto-link serves.
+// A queueKey is the address and the direction that an auto-link serves.
 type queueKey struct {
 	name address.Address
 	in   bool
 }
 
-// index enters an auto-link in a.queues, or takes it out. It is called with mu held. Readers have the lock of a
-// connection and cannot take mu, so a stored map is never changed.
+// index adds an auto-link to a.queues, or removes it if present is false. The caller holds a.mu. Readers hold the lock of a
+// connection and so cannot take a.mu, which is why a stored map is replaced and never changed.
 func (a *Agent) index(id uint64, cfg *config.AutoLink, present bool) {
 	key, next := queueKey{cfg.Serves(a.identity), cfg.In}, map[uint64]config.AutoLink{}
 	maps.Copy(next, a.serving(key))
@@ -64,7 +64,8 @@ func (a *Agent) Queue(at *containers.Container, name address.Address, in bool) (
 	return nil, nil
 }
 
-// kindAt is what the last probe of an auto-link has found, if the container needs one.
+// kindAt returns the result of the last probe of an auto-link, or nodeUnknown if there is none or the container needs no
+// probe.
 func (a *Agent) kindAt(at *containers.Container, id uint64, cfg *config.AutoLink) nodeKind {
 	if kind, known := a.kinds.Load(id); known && needsProbe(at.Conn, cfg) {
 		return kind.(nodeKind)

@@ -6,18 +6,19 @@ import (
 	"sluice/router/uplink"
 )
 
-// A backoff delays the next attach of a proxy that was refused or lost. Each direction has its own, since a policy
-// may allow sending to an address and forbid receiving from it.
+// A backoff delays the next attach of a proxy (a link on the uplink that stands in for local clients) that was refused or
+// lost. Each direction has its own backoff, because a policy may allow sending to an address and forbid receiving from it.
 type backoff struct {
 	until  time.Time
 	delay  time.Duration
-	denied bool // by the interior router's policy
+	denied bool // the interior router's policy has refused the proxy
 }
 
-// denied is Lost for a proxy that the interior router's policy forbids.
+// denied is the Lost event for a proxy that the interior router's policy forbids.
 type denied struct{ Lost }
 
-// endDiscovery tells an address that no receivers beyond the uplink will be reported, so its senders need not wait.
+// endDiscovery is the action that notifies an address that no receivers behind the uplink will be reported, so that its
+// senders need not wait.
 type endDiscovery struct{ key string }
 
 func (endDiscovery) action() {}
@@ -43,7 +44,8 @@ func (e *Engine) backsOff(s *state, d uplink.Direction) bool {
 	return s.backoff[d] != nil && e.now.Before(s.backoff[d].until)
 }
 
-// awaitBackoffs has an address looked at when its next backoff ends. Senders do not wait for a denied proxy meanwhile.
+// awaitBackoffs schedules another check of an address for the time when its next backoff ends. Meanwhile, senders do not
+// wait for a proxy that was denied.
 func (e *Engine) awaitBackoffs(key string, s *state) {
 	for _, d := range [...]uplink.Direction{uplink.In, uplink.Out} {
 		if !e.backsOff(s, d) {

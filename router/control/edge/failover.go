@@ -21,8 +21,8 @@ func (a *Agent) SetFailover(interval, maxSilence time.Duration) {
 	a.engine.standbyInterval = min(cmp.Or(interval, heartbeatInterval), heartbeatInterval, a.maxSilence/3)
 }
 
-// watchUplink probes all uplinks after half of maxSilence, and closes the active one if only a
-// standby answers. It returns when it wants to be called again, or zero.
+// watchUplink probes all uplinks when the active one has been silent for half of maxSilence, and closes the active one if
+// only a standby answers. It returns the time at which it should be called again, or zero.
 func (a *Agent) watchUplink(now time.Time) time.Time {
 	id, heard, _ := a.engine.Active()
 	active := a.uplinks[id]
@@ -32,7 +32,7 @@ func (a *Agent) watchUplink(now time.Time) time.Time {
 	if at := active.Conn.LastRead(); at.After(heard) {
 		heard = at
 	}
-	// Arriving bytes say nothing about the other direction.
+	// Incoming bytes do not prove that the outgoing direction works.
 	if at := active.LastHeartbeat(); !at.IsZero() && heard.Sub(at) > max(a.maxSilence, heartbeatInterval) {
 		heard = at
 	}
@@ -47,7 +47,7 @@ func (a *Agent) watchUplink(now time.Time) time.Time {
 		}
 	}
 	if a.failoverAt.IsZero() {
-		// All were silent. If they recover together, the active one may be a little later.
+		// All uplinks were silent. If they recover together, the active one may answer a little later, so it gets more time.
 		if a.standbyAnswered(active) {
 			a.failoverAt = now.Add(half)
 		}
@@ -63,7 +63,8 @@ func (a *Agent) watchUplink(now time.Time) time.Time {
 	return now.Add(half)
 }
 
-// standbyAnswered reports whether a standby was heard since the probe, and makes it next in line.
+// standbyAnswered reports whether a standby uplink has received data since the probe, and if so makes it the next to be
+// activated.
 func (a *Agent) standbyAnswered(active *uplink.Uplink) bool {
 	order := a.engine.uplinks
 	for i, id := range order {

@@ -15,7 +15,7 @@ type Refusal struct {
 	Reason string
 }
 
-// Refusals returns those of the active uplink, sorted by address.
+// Refusals returns the refused proxies of the active uplink, sorted by address.
 func (a *Agent) Refusals() (list []Refusal) {
 	a.mu.Lock()
 	for p, reason := range a.refusals {
@@ -26,7 +26,7 @@ func (a *Agent) Refusals() (list []Refusal) {
 	return list
 }
 
-// trackRefusal is called before the engine gets the news.
+// trackRefusal updates a.refusals for an event. It is called before the engine handles the event.
 func (a *Agent) trackRefusal(n news) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

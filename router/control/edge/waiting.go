@@ -8,11 +8,13 @@ import (
 	"sluice/router/uplink"
 )
 
-// Proxies for which the interior router has no room wait in one queue. A few of them are tried at intervals, and each
-// that is taken lets two more try. So they cost next to nothing while there is no room, and all are back soon after there is.
+// Proxies that the interior router has refused because of a limit ("no room") wait in one queue. A few of them are retried
+// at intervals, and each success lets two more retry. So they cost almost nothing while the limit is reached, and all are
+// attached again soon after there is room.
 
 const (
-	// probeSize is how many of the oldest proxies are tried at a time, and how many of the lightest clients'.
+	// probeSize is how many of the oldest proxies are retried in one probe. As many again are chosen by the lowest weight
+	// (lightest).
 	probeSize = 4
 	// The interval between probes doubles while none succeeds.
 	minProbeInterval = time.Second
@@ -34,14 +36,14 @@ const (
 	triesForRoom
 )
 
-// noRoom is Lost for a proxy that the interior router has refused because of a limit.
+// noRoom is the Lost event for a proxy that the interior router has refused because of a limit.
 type noRoom struct{ Lost }
 
-// waitingProxies are those of the active uplink.
+// waitingProxies holds the proxies of the active uplink that wait for room.
 type waitingProxies struct {
-	queue    []uplink.Proxy // oldest first; may have some that wait no longer
-	count    int            // that wait or try
-	probeAt  time.Time      // zero while count is
+	queue    []uplink.Proxy // oldest first; may contain proxies that no longer wait
+	count    int            // the number of proxies in waitsForRoom or triesForRoom
+	probeAt  time.Time      // when the next probe is due; zero while count is zero
 	interval time.Duration
 }
 
@@ -77,7 +79,7 @@ func (e *Engine) waits(p uplink.Proxy) bool {
 	return s != nil && s.room[p.Direction] == waitsForRoom
 }
 
-// retry reports whether the proxy was waiting.
+// retry schedules another attach of p if it is waiting for room, and reports whether it was.
 func (e *Engine) retry(p uplink.Proxy) bool {
 	if !e.waits(p) {
 		return false
@@ -96,7 +98,8 @@ func (e *Engine) retryOldest(n int) {
 	}
 }
 
-// probe tries a few proxies if that is due. The interior router may have room for light clients only.
+// probe retries a few waiting proxies if a probe is due. Besides the oldest, it retries the lightest, because the interior
+// router may have room only for clients that use little of its quotas.
 func (e *Engine) probe() {
 	w := &e.waiting
 	if w.probeAt.IsZero() || e.now.Before(w.probeAt) {
@@ -108,7 +111,7 @@ func (e *Engine) probe() {
 	for _, p := range e.lightest() {
 		e.retry(p.Proxy)
 	}
-	seen := make(map[uplink.Proxy]bool, len(w.queue)) // one that has gone and come back is queued twice
+	seen := make(map[uplink.Proxy]bool, len(w.queue)) // a proxy that was dropped and wanted again is queued twice
 	w.queue = slices.DeleteFunc(w.queue, func(p uplink.Proxy) bool {
 		stale := seen[p] || !e.waits(p)
 		seen[p] = true
@@ -121,7 +124,8 @@ type weightedProxy struct {
 	weight int64
 }
 
-// lightest returns the waiting proxies whose clients hold the least.
+// lightest returns up to probeSize waiting proxies with the lowest weight, which is the quota usage of a proxy's lightest
+// client.
 func (e *Engine) lightest() (list []weightedProxy) {
 	for _, p := range e.waiting.queue {
 		if e.weight != nil && e.waits(p) {

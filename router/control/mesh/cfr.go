@@ -8,10 +8,10 @@ type version struct {
 	seq      int64 // mobile_seq
 }
 
-// inquiryFields are what a CFR and its CFM have in common.
+// inquiryFields are the fields that a CFR and its CFM have in common.
 type inquiryFields struct {
 	id      string
-	number  int64   // chosen by the asker; 0 if it only wants to know whether the other answers
+	number  int64   // chosen by the asker; 0 if it only wants to know whether the other router answers
 	version version // of the asker's addresses
 }
 
@@ -44,8 +44,8 @@ func (f *inquiryFields) field(key string, d *encoding.Decoder) (known bool, err 
 
 func (f *inquiryFields) check() error { return nil }
 
-// A cfr, confirmation request, asks a router to answer when the asker's addresses are in force there, and at
-// those of its edge routers that get messages to an address.
+// A cfr (confirmation request) asks a router to answer once the asker's addresses are in force at that router, and at each
+// of its edge routers that gets messages to a given address.
 type cfr struct {
 	inquiryFields
 	to string // that address; empty for all
@@ -67,7 +67,7 @@ func (r *cfr) field(key string, d *encoding.Decoder) (known bool, err error) {
 	return true, err
 }
 
-// A cfm, confirmation, is the answer.
+// A cfm (confirmation) is the answer to a cfr.
 type cfm struct {
 	inquiryFields
 	onward int64 // not 0 if messages to the address go on to addresses that the asker does not know of

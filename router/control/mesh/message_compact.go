@@ -20,14 +20,15 @@ const (
 	codeBinary8   = 0xa0
 	codeBinary32  = 0xb0
 
-	// maxCompact bounds such a message, and so what decoding allocates. Larger deltas have little to gain.
+	// maxCompact bounds the size of a compact message, and so the memory that decoding allocates. Larger deltas have little
+	// to gain.
 	maxCompact = 8 << 10
 )
 
 var errCompact = errors.New("the compact list of addresses is malformed")
 
-// compacted returns a delta that is encoded in the compact form; m itself if it has none. One that has come in the usual
-// form is passed on as it came.
+// compacted returns a copy of m that will be encoded in the compact form, or m itself if the delta is too large. A delta
+// that has arrived in the usual form is also returned unchanged, and so is passed on as it came.
 func (m *Message) compacted(delta *MAU) *Message {
 	if m.tail != nil {
 		return m
@@ -70,7 +71,7 @@ func (m *Message) appendCompact(b []byte) []byte {
 	return append(b, data...)
 }
 
-// decodeCompact reads what follows compactPrefix.
+// decodeCompact decodes the bytes that follow compactPrefix.
 func decodeCompact(b []byte) (*Message, error) {
 	var r compactReader
 	switch {

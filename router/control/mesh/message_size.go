@@ -7,7 +7,7 @@ import (
 	"sluice/amqp/encoding"
 )
 
-// body returns what follows the descriptor of the amqp-value section; nil if the message does not go that far.
+// body returns the bytes that follow the descriptor of the amqp-value section, or nil if the message does not go that far.
 func body(message []byte) []byte {
 	d := encoding.NewLimitedDecoder(message, decoderLimits)
 	for {
@@ -23,7 +23,8 @@ func body(message []byte) []byte {
 	}
 }
 
-// Size returns the bytes that a large control message claims to have, given its beginning; 0 if that does not tell.
+// Size returns the size in bytes that a large control message claims to have, given its beginning. It returns 0 if the
+// beginning does not state the size.
 func Size(prefix []byte) int64 {
 	const header = 5 // format code and size
 	b := body(prefix)
@@ -49,9 +50,9 @@ func DecodedSize(message []byte) (bytes int64) {
 	return bytes
 }
 
-// Reuse is Append(nil) for a message that has come in and is passed on to one router, but without a copy if the bytes
-// that it was decoded from have spare capacity for the longer trace. M must not be used afterwards. Reuse returns nil,
-// and does nothing, for other messages.
+// Reuse encodes a received message that is passed on to one router, as Append(nil) would, but in the buffer that it was
+// decoded from. m must not be used afterwards. Reuse returns nil, and does nothing, for other messages and if the buffer has
+// no spare capacity for the longer trace.
 func (m *Message) Reuse() []byte {
 	if scope, _, _ := destination(m.To); m.tail == nil || scope != scopeRouter {
 		return nil

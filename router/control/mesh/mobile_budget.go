@@ -8,14 +8,14 @@ import (
 	"sluice/router/internal/base/quota"
 )
 
-// SetBudget bounds the addresses of other routers by their memory too. It is called before the first event. Use
-// reports how an address is used here.
+// SetBudget makes the engine also limit the memory for the addresses of other routers. It is called before the first event.
+// The function use reports how an address is used at this router.
 func (e *Engine) SetBudget(b *quota.Remote, use func(key string) quota.Use) {
 	e.budget, e.useOf = b, use
 }
 
-// Totals returns the use and the limit of this router's keys, of their bytes, and of the keys of all others. The limits
-// are for admitting receivers, so they are those that every router can keep.
+// Totals returns the usage and the limit of three quantities: the number of this router's keys, their bytes, and the number
+// of keys of all other routers. The limits are for admitting receivers, so they are low enough for every router in the mesh.
 func (e *Engine) Totals() (used, limit [3]int64) {
 	a := &e.mobile
 	own, others := e.cfg.MaxAddresses, e.cfg.MaxKeys
@@ -26,7 +26,8 @@ func (e *Engine) Totals() (used, limit [3]int64) {
 		[...]int64{int64(own), int64(e.cfg.MaxMessage - envelopeSize), int64(others)}
 }
 
-// A size is what the RAs of a router's present life say of it.
+// A size says whether a router supports large address tables and compact deltas, according to the RAs of its present
+// incarnation.
 type size uint8
 
 const (
@@ -35,7 +36,7 @@ const (
 	sizeLarge
 )
 
-// Older releases ignore the keys beyond these, of one router and of all.
+// Older releases ignore keys beyond these limits, which apply to the keys of one router and to the keys of all routers.
 const (
 	smallAddresses = 131072
 	smallKeys      = 1 << 20
@@ -46,13 +47,15 @@ func (e *Engine) HasSmallRouters() bool {
 	return slices.ContainsFunc(e.sorted, func(r *router) bool { return r.size == sizeSmall && r.reachable })
 }
 
-// Want says that an address has got its first sender here. If it was left out for lack of memory, it displaces others or
-// uses the reserve. So the light clients of a router with a greedy one can be reached.
+// Want is the event that an address has got its first sender here. If the address was left out for lack of memory, it
+// displaces other keys or uses the reserve. So clients with few addresses stay reachable, even if another client of their
+// router has very many.
 type Want struct{ Key string }
 
 func (Want) event() {}
 
-// digestBytes is what it takes to remember a key that lacks memory by its digest, which is enough to recognize it.
+// digestBytes is the memory charged for the digest of a key that was left out for lack of memory. The digest is enough to
+// recognize the key.
 const digestBytes = 32
 
 var digestSeed = maphash.MakeSeed()
@@ -64,7 +67,8 @@ func (e *Engine) fitsTotal(r *router) bool {
 	return quota.Allows(quota.Mesh, int64(e.cfg.MaxKeys), int64(e.cfg.MaxKeys-e.keys), int64(len(r.mobile.keys)), 1)
 }
 
-// store charges a new key of r to the budget and returns a copy of it, or remembers that it is left out.
+// store charges a new key of r to the budget and returns a copy of it. If the key does not fit, store remembers that it is
+// left out.
 func (e *Engine) store(r *router, key string, treatment int, failed *failedSearches) (kept string, fits bool) {
 	if e.budget == nil {
 		return strings.Clone(key), true
@@ -82,7 +86,8 @@ func (e *Engine) store(r *router, key string, treatment int, failed *failedSearc
 	return kept, fits
 }
 
-// remember keeps the digest of a key, if need be in the place of another: a light client may come after a greedy one.
+// remember keeps the digest of a key that is left out. If there is no memory for it, it replaces another digest, because a
+// client with few addresses may come after a client that has used up the budget.
 func (e *Engine) remember(r *router, key string, treatment int) {
 	a, d := &r.mobile, digest(key)
 	if _, known := a.digests[d]; !known && !e.budget.Note(digestBytes) {
@@ -146,7 +151,7 @@ func (e *Engine) want(key string) {
 	if found && treatment != TreatmentMulticast {
 		return
 	}
-	for _, r := range e.sorted { // only its list tells whether a router has a key of which not even the digest was kept
+	for _, r := range e.sorted { // if not even the digest was kept, only a router's full list shows whether it has the key
 		a := &r.mobile
 		if _, known := a.keys[key]; !known && a.noMemory && a.missing > len(a.digests) {
 			a.wanted = true

@@ -8,12 +8,12 @@ import (
 	"sluice/router/internal/base/quota"
 )
 
-// A key that lacks memory may take the place of others, which are then left out like any that did not fit. It frees
-// what it takes, and no more, so a shortage that has another cause does not empty the table.
+// A key for which there is no memory may displace other keys, which are then left out like any key that did not fit. It
+// frees only as much as it needs, so a shortage that has another cause does not empty the table.
 
 const (
-	// heavierBy is how many times as much a router must hold to give way to another's key without senders. Above one, it
-	// keeps two routers from displacing each other in turn.
+	// heavierBy is the factor by which a router's memory use must exceed another's before its keys give way to that router's
+	// keys without senders. A factor above one keeps two routers from displacing each other in turn.
 	heavierBy = 2
 
 	// maxExamined is how many keys of each router one search looks at. It starts at a random one.
@@ -23,10 +23,11 @@ const (
 	crowdedPause = 5 * time.Second
 )
 
-// failedSearches are not repeated for the other keys of a message.
+// failedSearches records which kinds of search for keys to displace have failed, so that they are not repeated for the other
+// keys of the same message.
 type failedSearches struct{ heavier, unused, awake bool }
 
-// makeRoom charges a key of r that does not fit in the usual way, if it can.
+// makeRoom tries to charge a key of r that does not fit in the usual way, by displacing other keys or by using the reserve.
 func (e *Engine) makeRoom(r *router, key string, failed *failedSearches) (kept string, fits bool) {
 	if e.useOf(key) != quota.HasSenders {
 		return e.displace(r, key, heavierBy*e.budget.Held(r.id), quota.Unused, &failed.heavier)
@@ -77,7 +78,7 @@ func (e *Engine) findVictims(key string, floor int64, use quota.Use) (victims []
 		}
 	}
 	if heavy == nil {
-		return nil // before a filter is compiled for its size
+		return nil // return before Cost compiles a filter to find its size
 	}
 	slices.SortStableFunc(heavy, func(a, b *router) int { return cmp.Compare(e.budget.Held(b.id), e.budget.Held(a.id)) })
 	need := e.budget.Cost(key)

@@ -8,8 +8,8 @@ import (
 	"sluice/router/control/internal/omitted"
 )
 
-// Keys beyond a limit are left out only until there is room. Local ones wait in a queue. Remote ones are only counted,
-// since the limits exist to bound their memory, and the router that has them is asked for its whole list again.
+// Keys beyond a limit are left out only until there is room. Local keys wait in a queue. Remote keys are only counted, since
+// the limits exist to bound their memory, and the router that has them is later asked for its whole list again.
 
 const (
 	// maxSkipped is how many keys one pass over a queue may skip because they are too long for the remaining bytes.
@@ -18,8 +18,8 @@ const (
 	// refetchTimeout is the least time between two requests for one router's list. It doubles while there is no answer.
 	refetchTimeout = time.Second
 
-	// refetchPause is how long all further requests wait for each key of a requested list. It bounds the traffic while
-	// addresses come and go at the limit.
+	// refetchPause, multiplied by the number of keys in a requested list, is the pause before the next request to any
+	// router. It bounds the traffic while addresses come and go at the limit.
 	refetchPause = 20 * time.Microsecond
 )
 
@@ -59,8 +59,8 @@ func (q *keyQueue) remove(key string) {
 // waitingKeys are the local keys for which there is no room.
 type waitingKeys struct {
 	addresses keyQueue
-	summaries keyQueue // TreatmentFlood, which no address has; they only save traffic, so they come last
-	limit     string   // that has kept a key out last
+	summaries keyQueue // keys with TreatmentFlood, which no address has; they only save traffic, so they come last
+	limit     string   // the limit that most recently kept a key out
 }
 
 func (w *waitingKeys) any() bool { return w.addresses.len()+w.summaries.len() > 0 }
@@ -142,7 +142,7 @@ func (e *Engine) refetchDue(r *router) time.Time {
 	return e.refetchAt
 }
 
-// refetchMissing asks one router whose list is incomplete for all of it. They take turns.
+// refetchMissing asks one router whose list is incomplete here for its whole list. Such routers are asked in turn.
 func (e *Engine) refetchMissing() {
 	var next *router
 	for _, r := range e.sorted {

@@ -2,15 +2,16 @@ package mesh
 
 import "time"
 
-// nextHops hands out provisional Routes. Next hops take one tree, and valid origins one for each router.
+// nextHops is the state for publishing provisional Routes, which have new next hops but old valid origins. Next hops need
+// only one shortest-path tree, whereas valid origins need a tree for each router.
 type nextHops struct {
-	changed  bool // since Routes were last handed out
-	ahead    bool // those are newer than the Routes in the making
+	changed  bool // the paths have changed since Routes were last published
+	ahead    bool // the published Routes are newer than the Routes being calculated
 	pace     pace
-	complete *Routes // the last that were not provisional
+	complete *Routes // the last Routes that were not provisional
 }
 
-// The time between provisional Routes, for each router: at first, and while link states change all the time.
+// The interval between provisional Routes, per router in the mesh: at first, and while link states keep changing.
 const (
 	nextHopsLeast = 20 * time.Microsecond
 	nextHopsMost  = time.Millisecond

@@ -43,7 +43,7 @@ func (e *Engine) expire(l *link) {
 	e.linksChanged()
 }
 
-// confirm records a sign of life.
+// confirm records that the neighbour on l was alive at the given time, and ends a stall of the link.
 func (e *Engine) confirm(l *link, at time.Time) {
 	l.confirmed = at
 	if l.stalled() {
@@ -53,9 +53,9 @@ func (e *Engine) confirm(l *link, at time.Time) {
 	}
 }
 
-// hasAlternative reports whether the neighbour has another live link to this router, or a
-// neighbour of its own that can be reached without it. That goes by its own last link state, so
-// all neighbours of a failed router decide alike, whichever notices first.
+// hasAlternative reports whether the neighbour has another live link to this router, or has a neighbour of its own that can
+// be reached without passing through it. The test uses the neighbour's last link state, so all neighbours of a failed router
+// decide alike, whichever notices first.
 func (e *Engine) hasAlternative(l *link) bool {
 	r := e.routers[l.peer]
 	if r == nil || slices.ContainsFunc(e.order, func(o *link) bool {

@@ -1,9 +1,9 @@
 package mesh
 
 // While the paths are settled, a delta travels along the tree of its origin, so that each router gets one copy, and one
-// RA follows many deltas. All else is flooded, RAs too, so they repair what a tree has lost:
+// RA follows many deltas. All other messages are flooded, including RAs, so an RA reveals a delta that a tree has lost:
 //
-//   - A router that learns of a change of the topology sends the RA that it owes at once.
+//   - A router that learns of a change of the topology sends its pending RA at once.
 //   - Until the paths have settled again, it floods deltas, and sends an RA behind each of its own.
 //
 // Older sluice routers flood everything, which includes the tree. Qpid Dispatch drops messages by their number of hops, and
@@ -22,7 +22,8 @@ func (e *Engine) settled() bool {
 	return true
 }
 
-// treeCopies is how many of several links to a neighbour get a delta. The loss of one is no change of the topology.
+// treeCopies is how many of several links to a neighbour get a delta. It is more than one because the loss of one such link
+// is not a change of the topology, and so causes no flooding.
 const treeCopies = 2
 
 // sendAlongTree sends a delta to the neighbours that follow this router on the tree of its origin. It returns false, and does
@@ -56,7 +57,7 @@ func (e *Engine) sendAlongTree(m *Message) bool {
 	return true
 }
 
-// advertiseDeltas has an RA follow the deltas that have just been sent.
+// advertiseDeltas schedules an RA to follow the deltas that have just been sent.
 func (e *Engine) advertiseDeltas() {
 	if e.mobile.unadvertised = e.settled(); e.mobile.unadvertised {
 		e.advertiseAt(e.now.Add(e.fluxInterval()))
@@ -65,8 +66,9 @@ func (e *Engine) advertiseDeltas() {
 	}
 }
 
-// expect notes that r has mentioned a mobile_seq whose addresses have not come, and asks for them. While the paths are
-// settled that waits a little: the delta may have been overtaken on the tree, and the answer is the whole list.
+// expect records that r has mentioned a mobile_seq whose addresses have not arrived, and schedules a request for them. While
+// the paths are settled, the request waits a little: the delta may only have been overtaken on the tree, and the answer
+// would be the whole list.
 func (e *Engine) expect(r *router, seq int64) {
 	a := &r.mobile
 	if seq > a.told || !r.mar.want {

@@ -9,7 +9,9 @@ import (
 	"sluice/router/internal/forwarding/election"
 )
 
-// announceCandidacy is election.Board.Announce. Like announcement, its keys have a treatment that no client can cause.
+// announceCandidacy is the callback for election.Board.Announce. It starts or stops announcing a candidacy (this router's
+// election state for a singleActive address). Like the announcement key, these keys have a treatment that no client can
+// cause.
 func (n *Network) announceCandidacy(key string, on bool) {
 	n.mu.Lock()
 	if on {
@@ -25,7 +27,8 @@ func (n *Network) announceCandidacy(key string, on bool) {
 	n.poke()
 }
 
-// learnCandidacy reports whether a key of another router is a candidacy, and if so has its address look at it.
+// learnCandidacy reports whether a key of another router is a candidacy. If so, it records the change and wakes the address
+// that the election is for.
 func (n *Network) learnCandidacy(key, router string, on bool) bool {
 	key = n.board.Learn(key, router, on)
 	if key == "" {
@@ -38,8 +41,8 @@ func (n *Network) learnCandidacy(key, router string, on bool) bool {
 	return true
 }
 
-// A heldCandidacy is that of a router which another one's shutdown has cut off. This router announces it meanwhile, because
-// the restarted router may reach this side first.
+// A heldCandidacy is the candidacy of a router that the shutdown of another router has cut off. This router announces it in
+// the meantime, because the restarted router may reconnect to this part of the mesh first.
 type heldCandidacy struct {
 	router string
 	until  time.Time
@@ -56,7 +59,7 @@ func (n *Network) holdCandidacy(o mesh.RemoteRemove, now time.Time) {
 	}
 }
 
-// releaseCandidacies ends those whose router is back, or has taken too long.
+// releaseCandidacies ends the held candidacies whose router is reachable again, or has been away for too long.
 func (n *Network) releaseCandidacies(now time.Time) {
 	for key, held := range n.heldCandidacies {
 		if now.After(held.until) || !n.engine.BehindShutdown(held.router) {
@@ -67,7 +70,8 @@ func (n *Network) releaseCandidacies(now time.Time) {
 	}
 }
 
-// longestRTT is election.Board.LongestRTT. That to a router beyond the neighbours is known only after an exchange of credit.
+// longestRTT is the callback for election.Board.LongestRTT. The round-trip time to a router that is not a neighbour is known
+// only after an exchange of credit messages.
 func (n *Network) longestRTT() (rtt int64) {
 	for _, w := range *n.ways.Load() {
 		if w.hop != nil {

@@ -13,25 +13,28 @@ import (
 	"sluice/router/internal/base/wire"
 )
 
-// A client's messages wait until its new subscriptions are in force wherever they arrive (links/topic_fence.go). The
-// interior routers there are asked through the engine, and each of them asks its edge routers there.
+// A client's messages wait until its new subscriptions are in force at every router that the messages reach
+// (links/topic_fence.go). The engine asks the interior routers concerned, and each of them asks its own edge routers that
+// are concerned.
 
-// A router says that it answers by the key confirmsPrefix + "ROUTER", which is like announcement.
+// A router declares that it answers confirmation requests by announcing the key confirmsPrefix + "ROUTER", in the same way
+// as the announcement key.
 const confirmsPrefix = wire.KeyConfirmer
 
-// inquiries are those who wait for other interior routers, by the address that they send to.
+// inquiries holds the callbacks that wait for confirmation by other interior routers, by the address that their clients send
+// to.
 type inquiries map[string][]func()
 
 // confirmations are owned by Run.
 type confirmations struct {
-	routers map[string]struct{} // that answer
+	routers map[string]struct{} // the routers that answer confirmation requests
 	open    map[int64][]func()  // by mesh.Confirm.Number
 	number  int64
 }
 
-// Confirm has done called when this router's subscriptions are in force wherever messages to an address
-// arrive; everywhere, if to is empty. It leaves out the edge router that asks, if one does. It returns false,
-// and never calls done, if the messages go to no other router. No address may be locked.
+// Confirm calls done once this router's subscriptions are in force at every router that messages to the address to reach, or
+// at all routers if to is empty. It leaves out the edge connection asker, which may be nil. It returns false, and never
+// calls done, if the messages go to no other router. The caller must not hold the lock of an address.
 func (n *Network) Confirm(to string, asker *links.Side, done func()) (waits bool) {
 	places := n.places(to)
 	if places.Spreads {
@@ -56,7 +59,8 @@ func (n *Network) Confirm(to string, asker *links.Side, done func()) (waits bool
 	return true
 }
 
-// places are those of an address. For the empty one they are all edge routers, and name no interior ones.
+// places returns the routers that messages to an address may reach. For the empty address it returns all edge connections,
+// and no interior routers.
 func (n *Network) places(to string) forward.Places {
 	if to != "" {
 		return n.cfg.Table.Places(address.Parse(to, address.Identity{ID: n.cfg.Engine.ID}))
@@ -67,7 +71,8 @@ func (n *Network) places(to string) forward.Places {
 	return forward.Places{Sides: n.cfg.Edges()}
 }
 
-// confirmEdges has done called when some edge routers have applied what this router knows now.
+// confirmEdges calls done once the edge routers on the given edge connections (sides) have applied the addresses that this
+// router knows now.
 func (n *Network) confirmEdges(sides []*links.Side, done func()) {
 	if len(sides) == 0 {
 		done()
@@ -95,7 +100,7 @@ func afterCalls(n int, f func()) func() {
 	}
 }
 
-// inquire hands the engine an inquiry. The engine has heard of all addresses that changed before it was made.
+// inquire hands an inquiry to the engine. By then, the engine has been given all address changes that preceded the inquiry.
 func (n *Network) inquire(now time.Time, to string, waiting []func()) {
 	c := &n.confirmations
 	var routers []string
@@ -111,7 +116,7 @@ func (n *Network) inquire(now time.Time, to string, waiting []func()) {
 
 // confirmed ends an inquiry.
 func (n *Network) confirmed(o mesh.Confirmed) {
-	n.post() // routers that do not answer get the addresses ahead of the messages, at least
+	n.post() // so that routers that do not answer at least get the addresses ahead of the messages
 	waiting := n.confirmations.open[o.Number]
 	delete(n.confirmations.open, o.Number)
 	release := func() {
@@ -126,7 +131,8 @@ func (n *Network) confirmed(o mesh.Confirmed) {
 	}
 }
 
-// asked answers another router, whose addresses are in force here.
+// asked answers the confirmation request of another router, whose addresses are in force here, once the edge routers
+// concerned have applied them too.
 func (n *Network) asked(o mesh.Asked) {
 	places := n.places(o.To)
 	n.confirmEdges(places.Sides, func() {

@@ -11,12 +11,12 @@ import (
 	"sluice/router/internal/base/quota"
 )
 
-// Large routing messages count in quota.Routing by the capacity of their bytes, from their first frames until they have
-// been read and passed on. The credit of the control links bounds the small ones.
+// Large routing messages are charged to quota.Routing by the capacity of their buffers, from their first frame until they
+// have been read and passed on. Small messages are bounded by the credit of the control links.
 
 const (
 	smallMessage = 32 << 10
-	// largestMessage is what a control link accepts.
+	// largestMessage is the size of the largest message that a control link accepts.
 	largestMessage = 16 << 20
 	// traceBytes is spare capacity, so that a message can be passed on without a copy.
 	traceBytes = 1 << 10
@@ -28,14 +28,14 @@ const (
 // fields belong to Run.
 type messageMemory struct {
 	budget *quota.Routing
-	read   int64 // bytes of messages that have been read, and that what others are to be told may refer to
+	read   int64 // bytes charged for messages that have been read, to which pending outputs may still refer
 
-	dropped   int    // messages, of late
-	from      string // the neighbour of the last one
+	dropped   int    // the number of recently dropped messages
+	from      string // the neighbour of the last dropped message
 	droppedAt time.Time
 }
 
-// charged is what counts for a message.
+// charged returns the bytes that are charged for a message: its capacity, or 0 if it is small.
 func charged(message []byte) int64 {
 	if cap(message) <= smallMessage {
 		return 0
@@ -85,21 +85,22 @@ func (m *messageMemory) canDecode(message []byte) bool {
 	return m.budget == nil || len(message) <= smallMessage || m.budget.FitsDecoded(mesh.DecodedSize(message))
 }
 
-// releaseRead is called when nothing refers to the messages that have been read.
+// releaseRead releases the charge for the messages that have been read. It is called when nothing refers to them any more.
 func (m *messageMemory) releaseRead() {
 	m.release(m.read)
 	m.read = 0
 }
 
-// A letter is an encoded routing message, which several trunks may have to send.
+// A letter is an encoded routing message, which several trunks (inter-router connections) may have to send.
 type letter struct {
 	bytes   []byte
 	charged int64
 	memory  *messageMemory
-	holders atomic.Int32 // of a large one
+	holders atomic.Int32 // the reference count, which matters only if charged is not 0
 }
 
-// encode returns a letter that its caller holds; nil if there is no room.
+// encode returns a letter with one reference, which the caller holds, or nil if there is no memory for it. An urgent message
+// is not charged.
 func (m *messageMemory) encode(message *mesh.Message, urgent bool) *letter {
 	l := &letter{memory: m}
 	if l.bytes = message.Reuse(); l.bytes == nil {
@@ -108,7 +109,7 @@ func (m *messageMemory) encode(message *mesh.Message, urgent bool) *letter {
 	if !urgent {
 		l.charged = charged(l.bytes)
 	}
-	passed := min(l.charged, m.read) // one that is passed on has been charged already
+	passed := min(l.charged, m.read) // a message that is passed on has been charged already
 	if !m.take(l.charged - passed) {
 		return nil
 	}
@@ -117,7 +118,7 @@ func (m *messageMemory) encode(message *mesh.Message, urgent bool) *letter {
 	return l
 }
 
-// release is called once by each holder. L may be nil.
+// release drops one reference, and releases the charge with the last. l may be nil.
 func (l *letter) release() {
 	if l != nil && l.charged > 0 && l.holders.Add(-1) == 0 {
 		l.bytes = nil
@@ -125,7 +126,7 @@ func (l *letter) release() {
 	}
 }
 
-// noteDropped notes that a message from or to a neighbour has found no room.
+// noteDropped counts and logs a message from or to a neighbour that was dropped for lack of memory.
 func (n *Network) noteDropped(p *peer) {
 	m := &n.memory
 	m.dropped, m.from, m.droppedAt = m.dropped+1, n.neighborAt(p), time.Now()

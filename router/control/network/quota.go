@@ -20,7 +20,8 @@ func (n *Network) SetLedger(l *quota.Ledger) {
 	n.cfg.Table.Senders = n.sendersChanged
 }
 
-// sharedBytes is what an announced key takes however many routers have it: nothing if its address can be dormant.
+// sharedBytes returns the memory that an announced key takes regardless of how many routers have it. That is 0 if its
+// address can be dormant.
 func sharedBytes(key string) int64 {
 	if mayBeDormant(key) {
 		return 0
@@ -49,7 +50,8 @@ func (n *Network) useOf(key string) quota.Use {
 // managementKey is served by every router itself, so no list of another is fetched for it.
 const managementKey = "M0" + address.Management
 
-// sendersChanged hears from an address, under its lock, that it has got senders, or none any more.
+// sendersChanged is called under the lock of an address when it gets its first sender or loses its last. It notifies Run of
+// a wanted address if remote keys have been refused for lack of memory.
 func (n *Network) sendersChanged(a *forward.Address, has bool) {
 	if has && n.remote.HasRefused() && a.Key != managementKey {
 		n.tell(&n.inbox, news{kind: addressWanted, key: a.Key})
@@ -72,11 +74,11 @@ func (n *Network) reportTotals() {
 	n.ledger.SetSmallMesh(n.engine.HasSmallRouters())
 }
 
-// summariesLimit is maxAnnouncedBytes with a reserve for light clients on top.
+// summariesLimit is maxAnnouncedBytes plus a reserve for clients that have few addresses.
 const summariesLimit = maxAnnouncedBytes * 8 / 7
 
-// summaryFits reports whether the summary of an address may take so many bytes beside the others. All addresses
-// of its lightest client are taken to need as much.
+// summaryFits reports whether the summary of an address may take the given bytes in addition to the bytes of the other
+// summaries. For the reserve, it assumes that every address of the address's lightest client needs as many bytes.
 func (n *Network) summaryFits(key string, others, bytes int) bool {
 	free := int64(summariesLimit - others - bytes)
 	if bytes == 0 || others+bytes <= maxAnnouncedBytes {

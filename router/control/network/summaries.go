@@ -18,15 +18,16 @@ import (
 	"sluice/router/internal/base/wire"
 )
 
-// While all its receivers of a multicast address have filters, a router announces their summary as mobile
-// keys summaryPrefix + "ROUTER/CODE/KEY". Routers that do not know them see addresses to which nobody sends.
-// Like announcement, they have a treatment that no client can cause.
+// While all its receivers of a multicast address have filters, a router announces a summary of these filters as mobile keys
+// of the form summaryPrefix + "ROUTER/CODE/KEY". Routers that do not know such keys see addresses that have no senders. Like
+// the announcement key, they have a treatment that no client can cause.
 //
-// A summary that fits into one key has its base64 as CODE. A longer one has a key for each part, and one with
-// their number while it is complete. Releases without parts cannot read those, and so send every message.
+// A summary that fits into one key has its base64 encoding as CODE. A longer summary has a key for each part and, while it
+// is complete, a key with the number of parts. Releases that do not support parts cannot read these keys, and so send every
+// message.
 //
-// Keys are removed before others are added, here and by the engine. So another router has a subset of the keys
-// of one version at any time, and can tell by their number whether that is all of it.
+// Keys are removed before others are added, here and by the engine. So another router has a subset of the keys of one
+// version at any time, and can tell by their number whether it has all of them.
 const (
 	summaryPrefix = wire.KeySummary
 	codePart      = "p."
@@ -48,12 +49,12 @@ type summaries struct {
 
 	remote      map[summaryOwner]map[string]*summary.Compiled // by code; nil for a count, or a part that is not compiled
 	pool        summary.Pool
-	maxCompiled int // bytes of it
+	maxCompiled int // the limit on the bytes of pool
 	charges     summaryCharges
 	released    []*summary.Compiled // stay in the pool until the parts that replace them are compiled
 
 	compiledNow int                    // bytes of keys in this round
-	deferred    map[summaryID]struct{} // parts that are left to the next, so that HELLOs go out in between
+	deferred    map[summaryID]struct{} // parts that are left to the next round, so that HELLOs go out in between
 
 	// Summaries over budget wait for room.
 	unannounced map[string]waitingSummary // by address key
@@ -83,14 +84,14 @@ type summaryOwner struct{ router, key string }
 // A localSummary is what this router has announced for one address.
 type localSummary struct {
 	tracker summary.Tracker
-	keys    map[summary.ID]string // of the parts, and under headID that of the count or the whole summary
+	keys    map[summary.ID]string // the keys of the parts and, under headID, the key of the count or of the whole summary
 	bytes   int
 }
 
-// headID is that of no part.
+// headID is an ID that no part has.
 const headID summary.ID = 0
 
-// keyChanges are the new keys of a localSummary; an empty one is removed.
+// keyChanges maps IDs to the new keys of a localSummary. An empty string removes the key.
 type keyChanges map[summary.ID]string
 
 // maySummarize reports whether receivers of the address may have filters, or it stands for a subscription with one.
@@ -98,8 +99,8 @@ func maySummarize(a *forward.Address) bool {
 	return a.Distribution == forward.Multicast || strings.HasPrefix(a.Key, "M0"+subscription.Prefix)
 }
 
-// announceSummary updates the summary of the address with this key. A is nil unless it may have one, and has
-// receivers here.
+// announceSummary updates the announced summary of the address with this key. a is nil unless the address may have a summary
+// and has receivers here.
 func (n *Network) announceSummary(now time.Time, key string, a *forward.Address) {
 	s := &n.summaries
 	local := s.announced[key]
@@ -137,7 +138,7 @@ type keyForm struct {
 
 func (f keyForm) key(code string) string { return f.prefix + code + f.suffix }
 
-// room is how many bytes of filters fit into a key whose code begins like this.
+// room returns how many bytes of filters fit into a key whose CODE begins with the given prefix.
 func (f keyForm) room(code string) int {
 	return summaryEncoding.DecodedLen(max(f.maxBytes-len(f.prefix)-len(code)-len(f.suffix), 0))
 }
@@ -214,8 +215,8 @@ func (n *Network) changeKeys(now time.Time, l *localSummary, changes keyChanges)
 	n.summaries.announcedBytes += l.bytes - before
 }
 
-// announceWaitingSummaries announces summaries that were over budget. It stops at the first that does not fit, so that
-// it costs nothing at the limit; the next round begins with another.
+// announceWaitingSummaries announces summaries that were over budget. It stops at the first that does not fit, so that it
+// costs almost nothing at the limit. The next round begins at another summary, because map order is random.
 func (n *Network) announceWaitingSummaries(now time.Time) {
 	s := &n.summaries
 	for key, w := range s.unannounced {
@@ -286,7 +287,8 @@ func (s *summaries) compile(id summaryID) {
 	}
 }
 
-// compileWaitingSummaries is like announceWaitingSummaries, for those of other routers. It ends a round of changes.
+// compileWaitingSummaries compiles the parts of other routers' summaries that were deferred or over budget, as far as the
+// limits allow. It is called at the end of a round of changes.
 func (n *Network) compileWaitingSummaries() {
 	s := &n.summaries
 	for _, part := range s.released {
@@ -347,8 +349,8 @@ func (n *Network) removeSummary(o mesh.RemoteRemove) {
 	n.fresh[id.key] = struct{}{}
 }
 
-// of returns the parts of the routers' summaries for an address. Unless they are complete, one of the routers
-// may want everything.
+// of returns the compiled parts of the routers' summaries for an address. If complete is false, one of the routers may want
+// every message.
 func (s *summaries) of(key string, routers []string) (parts []*summary.Compiled, complete bool) {
 	complete = len(routers) > 0
 	for _, router := range routers {

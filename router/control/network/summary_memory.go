@@ -12,7 +12,7 @@ func (s *summaries) fit(memory *buffers.Pool) {
 // summaryCharges count the compiled filters of other routers as memory of the connections that lead there. They
 // are reserved, because holding back that connection's messages would not free them.
 type summaryCharges struct {
-	byRouter map[string]int // bytes of its parts; a filter counts for each part that has it
+	byRouter map[string]int // the bytes of each router's parts; a filter counts for each part that has it
 	sum      int
 	reserved map[*buffers.Holder]int64
 }
@@ -46,7 +46,7 @@ func (c *summaryCharges) update(bytes int, holderOf func(router string) *buffers
 	c.reserved = next
 }
 
-// holderOf returns that of a connection by which a router is reached; nil if there is none.
+// holderOf returns the memory quota (Holder) of a connection by which a router is reached, or nil if there is none.
 func (n *Network) holderOf(router string) *buffers.Holder {
 	if n.routes == nil {
 		return nil

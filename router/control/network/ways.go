@@ -7,8 +7,8 @@ import (
 	"sluice/router/forward"
 )
 
-// ways lead to the routers that have a path, by their ids. They do not change, so any goroutine can give a dormant address
-// its destinations.
+// ways maps the ID of each reachable router to its next hop and cost. A published map never changes, so any goroutine can
+// use it to give a dormant address its destinations.
 type ways map[string]way
 
 type way struct {
@@ -16,7 +16,7 @@ type way struct {
 	partner      *forward.Partner // nil unless the router gives credit
 	cost         uint32
 	origins      forward.Origins
-	passing      forward.Origins // likewise, for messages to that router or to its edge routers
+	passing      forward.Origins // like origins, but for messages in transit to that router or to its edge routers
 }
 
 // publishWays replaces the ways if the paths or the partners have changed.
@@ -49,8 +49,8 @@ func anyOrigin(r *mesh.Routes) forward.Origins {
 	return all
 }
 
-// wanted are the destinations that an address should have at other routers: one for each
-// partner that has it, and one for each next hop to others.
+// wanted returns the remote destinations that an address should have: one for each partner (peer sluice router) that has the
+// address, and one for each next hop towards the other routers.
 func (all *ways) wanted(r *reach) (far []forward.Far) {
 	for _, l := range r.routers {
 		way, reachable := (*all)[l.router]
@@ -62,8 +62,8 @@ func (all *ways) wanted(r *reach) (far []forward.Far) {
 		case way.partner != nil && r.anycast && l.treatment != mesh.TreatmentMulticast:
 			to.Partner, to.Hop = way.partner, way.partner.Hop
 		case r.name.Class == address.Router, r.name.Class == address.Edge:
-			// What passes by waits for no outcome here: one receiver that takes its time
-			// would hold up all that others send to that router.
+			// Messages in transit wait for no outcome here. Otherwise one slow receiver would hold up all messages that
+			// other senders send to that router.
 			passing := to
 			passing.Hop, passing.For, passing.Origins = way.transit, forward.PassingBy, way.passing
 			to.For = forward.FromHere

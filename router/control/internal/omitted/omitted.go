@@ -11,12 +11,12 @@ const (
 	RoutingMessages Kind = "routing-messages" // are dropped, so addresses become known later
 )
 
-// A Group is the items of one kind that wait for room.
+// A Group describes the items of one kind that are left out until there is room for them.
 type Group struct {
 	Kind   Kind
 	Count  int
-	Limit  string // the one that is reached, as a noun phrase such as "131072 addresses for each router"
-	Router string // whose RemoteAddresses they are, or the neighbour of the last of the RoutingMessages
+	Limit  string // the limit that is reached, as a noun phrase such as "131072 addresses for each router"
+	Router string // for RemoteAddresses, their router; for RoutingMessages, the neighbour of the last message
 	Memory bool   // the limit follows from memoryLimit
-	Oldest string // the key of the LocalAddresses that has waited longest
+	Oldest string // for LocalAddresses, the key that has waited longest
 }

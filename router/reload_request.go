@@ -16,8 +16,8 @@ type reloader struct {
 // OnReloadRequest enables the management operation RELOAD, which "sluice reload" uses. f reads the configuration files,
 // calls Reload, and returns its result with the files' warnings. Mistakes in the files are an error of type config.Problems.
 //
-// Without fileAccess, the client is told where the problems are, but no text of a failure, which may quote a file. f returns
-// them whole, and should log only what config.Withhold leaves, since management shows the log.
+// If fileAccess is false, the client gets the positions of the problems, but not the text of a failure, which may quote a
+// file. f still returns the full texts, but should log only the result of config.Withhold, since management shows the log.
 func (r *Router) OnReloadRequest(f func(fileAccess bool) (done Reloaded, warnings config.Problems, err error)) {
 	r.reloader.Store(&reloader{reload: f})
 }

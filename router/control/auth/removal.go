@@ -16,7 +16,7 @@ import (
 // A file that is still being written is often valid, and lacks its last users.
 const removalDelay = 3 * time.Second
 
-// removals tells users who were removed from those that a half-written file lacks. It is guarded by Users.mu.
+// removals distinguishes users who were removed from users that a half-written file lacks. It is guarded by Users.mu.
 //
 //	the new file                                     the missing users count as removed
 //	replaces the old one, and lacks only one user    at once
@@ -24,7 +24,7 @@ const removalDelay = 3 * time.Second
 //	any other                                        when it has been unchanged for removalDelay
 type removals struct {
 	missing   map[string]bool // users who cannot log in, but keep their connections for now
-	unknown   bool            // the file has been empty since it was first read, so anybody may be missing
+	unknown   bool            // the file has been empty since it was first read, so any user may be missing
 	truncated bool
 
 	file   fs.FileInfo
@@ -49,7 +49,8 @@ func (u *Users) Removed(name string) bool {
 	return u.users[name] == nil && !u.removals.missing[name] && !u.removals.unknown
 }
 
-// trackRemovals compares the users in force with new content. It is called under u.mu.
+// trackRemovals compares the users in force with the new content of the file, and confirms the removal of missing users at
+// once or after a delay. The caller holds u.mu.
 func (u *Users) trackRemovals(now *content, data []byte, file fs.FileInfo) {
 	r := &u.removals
 	if digest := sha256.Sum256(data); digest != r.digest {
@@ -80,8 +81,8 @@ func (u *Users) trackRemovals(now *content, data []byte, file fs.FileInfo) {
 	}
 }
 
-// isTruncated recognises a file that a failed write has left. An empty file is taken at its word if it
-// has lost a single user, because htpasswd -D leaves that.
+// isTruncated reports whether the file looks like the result of a failed write. An empty file counts as complete if it has
+// lost only one user, because htpasswd -D leaves an empty file when it deletes the last user.
 func (r *removals) isTruncated(before, now map[string]*user, data []byte) bool {
 	if len(data) == 0 {
 		return len(r.missing) > 1 || r.unknown
@@ -91,7 +92,8 @@ func (r *removals) isTruncated(before, now map[string]*user, data []byte) bool {
 	return was != nil && now[name] != nil && was.proof != proof && strings.HasPrefix(was.proof, proof)
 }
 
-// confirmRemovals takes the missing users as removed, unless the file has changed again. Then the next Reload decides.
+// confirmRemovals marks the missing users as removed, unless the file has changed again, in which case the next Reload
+// decides.
 func (u *Users) confirmRemovals() {
 	u.reloading.Lock()
 	defer u.reloading.Unlock()

@@ -11,8 +11,8 @@ import (
 // maxReattachLines is how many addresses a preview names.
 const maxReattachLines = 20
 
-// PreviewReattaches returns which of the addresses in use, names, need their links to attach again after
-// a reload of next. effects is the result of Preview.
+// PreviewReattaches returns an Effect for each address in names whose links would have to attach again after a reload of
+// next. The names are the addresses in use, and effects is the result of Preview.
 func PreviewReattaches(running, next *config.Config, effects []Effect, names []string) []Effect {
 	before, after := treatment.New(running), treatment.New(reloadedAddresses(running, next, effects))
 	var lines []Effect
@@ -30,7 +30,8 @@ func PreviewReattaches(running, next *config.Config, effects []Effect, names []s
 	return lines
 }
 
-// reloadedAddresses returns next with the address sections that a reload leaves as management has them.
+// reloadedAddresses returns the router and address sections as they would be after a reload. They come from next, except for
+// the address sections that management has changed and that the reload keeps.
 func reloadedAddresses(running, next *config.Config, effects []Effect) *config.Config {
 	kept := map[string]bool{}
 	for _, e := range effects {

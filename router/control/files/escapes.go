@@ -9,9 +9,10 @@ import (
 const maxYAMLWarnings = 100
 
 var (
-	// controlEscape is one for a control character or a special space. Only before a word is it likely to be a mistake.
+	// controlEscape matches the escape of a control character or a special space, followed by a letter or digit. Only in
+	// that position is the escape likely to be a mistake.
 	controlEscape = regexp.MustCompile(`^\\[bfnrt0aevLNP_][\pL\p{Nd}]`)
-	// codeEscape gives a character by its code, or by a pair of surrogates.
+	// codeEscape matches an escape that gives a character by its code, or by a pair of surrogates.
 	codeEscape = regexp.MustCompile(strings.ReplaceAll(
 		`^\\(xH{2}|(u|U0000)(?i:[0-9a-cef]H|d[0-7])H{2}|U00(?i:0[1-9a-f]|10)H{4}|u(?i:d[89ab])H{2}\\u(?i:d[c-f])H{2})`, "H", "[[:xdigit:]]"))
 )

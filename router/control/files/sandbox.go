@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// SandboxHint continues the message about a missing file if the systemd unit may hide that file. Otherwise it is empty.
+// SandboxHint returns a continuation for the message about a missing file, if the systemd unit may hide that file. Otherwise
+// it returns "".
 func SandboxHint(err *os.PathError) string {
 	if !os.IsNotExist(err) || !mayBeHidden(Whole(err.Path)) {
 		return ""

@@ -55,7 +55,7 @@ func (n *nesting) entry(column int) {
 	n.columns = append(n.columns, column)
 }
 
-// column is that of the innermost block collection, or 0.
+// column returns the column of the innermost block collection, or 0.
 func (n *nesting) column() int {
 	if len(n.columns) == 0 {
 		return 0
@@ -75,7 +75,7 @@ func flowStep(t *token.Token) int {
 	return 0
 }
 
-// checkTokens applies the limits to what the parser will see, since the library's lexer may read malformed YAML
+// checkTokens applies the limits to the tokens that the parser will see, since the library's lexer may read malformed YAML
 // differently from prescanYAML. It adds to extraPathBytes, which the documents of a file share.
 func checkTokens(tokens token.Tokens, extraPathBytes *int) error {
 	var n nesting

@@ -26,7 +26,7 @@ func parseDocuments(text string) (bodies []ast.Node, err error) {
 		}
 	}()
 	stream := tokenize(text)
-	defer func() { correctColumns(stream, text, err) }() // afterwards, so that every file is parsed as before
+	defer func() { correctColumns(stream, text, err) }() // after parsing, so that the corrections cannot change how a file is parsed
 	extraPathBytes := 0
 	for _, tokens := range splitDocuments(stream) {
 		if err := checkTokens(tokens, &extraPathBytes); err != nil {
@@ -45,8 +45,8 @@ func parseDocuments(text string) (bodies []ast.Node, err error) {
 	return bodies, nil
 }
 
-// correctColumns moves each plain scalar that ends a line, and an error at it, to where it begins. The library adds
-// the line's trailing spaces to its column.
+// correctColumns corrects the column of each plain scalar that ends a line, and of an error at such a scalar. The library
+// wrongly adds the line's trailing spaces to that column.
 func correctColumns(tokens token.Tokens, text string, err error) {
 	syntax, _ := errors.AsType[*YAMLError](err)
 	number, line := 0, ""
@@ -229,7 +229,7 @@ func entryHead(tokens token.Tokens) int {
 	return 0
 }
 
-// splitEntries cuts a block map or list into batches of whole entries. A batch over size has only one.
+// splitEntries cuts a block map or list into batches of whole entries. A batch of more than size tokens has only one entry.
 func splitEntries(tokens token.Tokens, size int) (batches []token.Tokens) {
 	head, column := entryHead(tokens), tokens[0].Position.Column
 	start, entry, flow := 0, 0, 0

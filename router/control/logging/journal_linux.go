@@ -7,7 +7,8 @@ import (
 	"syscall"
 )
 
-// isJournal compares the file's identity, because a process with redirected output may still inherit JOURNAL_STREAM.
+// isJournal reports whether w is connected to systemd's journal. It compares the file's device and inode with
+// JOURNAL_STREAM, because a process with redirected output may still inherit that variable.
 func isJournal(w io.Writer) bool {
 	f, isFile := w.(*os.File)
 	if !isFile {

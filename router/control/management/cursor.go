@@ -75,8 +75,8 @@ func (c *cursor) bytes() int64 {
 	return c.list.bytes + 4*int64(len(c.indexes))
 }
 
-// page answers a QUERY from the cursor that the same client's previous page has left, or else from a new list. What
-// names the list.
+// page answers a QUERY from the cursor that the same client's previous page has left, or else from a new list, which open
+// returns. The argument what identifies the list in the cursor's key.
 func (d *Desk) page(q *request, s *selection, what string, columns []string, open func() *list) (*reply, error) {
 	key := func(offset int) retainedKey {
 		return sha256.Sum256(fmt.Appendf(nil, "%q %q %d %s", q.replyTo, what, offset, s.encoded))

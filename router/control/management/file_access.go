@@ -68,7 +68,8 @@ func (d *Desk) checkPath(a *schema.Attribute, value string) error {
 
 func ofRunningSite(p config.SSLProfile) bool { return p.MeshDir != "" && meshdir.Protected(p.MeshDir) }
 
-// passwordForm returns a password attribute from its prefix on.
+// passwordForm returns the value of a password attribute from its first letter on, where a prefix such as "file:" would
+// begin.
 func passwordForm(value string) string {
 	return strings.TrimLeftFunc(value, func(r rune) bool { return !unicode.IsLetter(r) })
 }

@@ -13,7 +13,7 @@ const pinnedBytes = 48
 // A list is the entities of one moment, in a stable order. Their rows are made on demand.
 type list struct {
 	len      int
-	bytes    int64 // about what it holds
+	bytes    int64 // an estimate of the memory that the list holds
 	identity func(i int) string
 	reader   func(names []string) rowReader
 	// sparse says that many entries have no row, so that an offset is not an index.
@@ -22,7 +22,8 @@ type list struct {
 	totals func() encoding.Map
 }
 
-// A rowReader returns some attributes of an entry, or false if it has gone. The row is valid until the next call.
+// A rowReader returns the selected attributes of entry i, or false if the entity no longer exists. The row is valid until
+// the next call.
 type rowReader func(i int) ([]any, bool)
 
 // all lists the entities of the kind.
@@ -84,7 +85,8 @@ func (g getters[T]) values(e *T) map[string]any {
 	return values
 }
 
-// reader is list.reader for the entities that entry returns, which is nil for one that has gone.
+// reader returns a function for list.reader. The function entry returns the entity at an index, or nil if it no longer
+// exists.
 func (g getters[T]) reader(k *kind, entry func(i int) *T) func([]string) rowReader {
 	return func(names []string) rowReader {
 		get, row := make([]func(*T) any, len(names)), make([]any, len(names))
@@ -108,7 +110,7 @@ func (g getters[T]) reader(k *kind, entry func(i int) *T) func([]string) rowRead
 	}
 }
 
-// indexedKind is the function of that name for entities that have getters.
+// indexedKind is like the function indexedKind, but its lists compute only the requested columns, with the getters.
 func (g getters[T]) indexedKind(name string, all func() []uint64, get func(uint64) (T, bool)) *kind {
 	k := indexedKind(name, all, get, g.values)
 	k.snapshot = func() *list {
@@ -125,7 +127,7 @@ func (g getters[T]) indexedKind(name string, all func() []uint64, get func(uint6
 	return k
 }
 
-// when returns null unless a value is known.
+// when returns v if known is true, and otherwise nil, which is encoded as null.
 func when[T any](known bool, v T) any {
 	if known {
 		return v
@@ -133,8 +135,8 @@ func when[T any](known bool, v T) any {
 	return nil
 }
 
-// joined lists the entities of several kinds. It has no row where all of the columns are null. The router's counts
-// are those of this list.
+// joined lists the entities of several kinds. It omits the rows in which all of the columns are null. The entity counts in
+// the router's row are taken from this list.
 func joined(kinds []*kind, columns []string) *list {
 	l := &list{sparse: true}
 	parts, ends, counts := make([]*list, len(kinds)), make([]int, len(kinds)), make(map[string]int)

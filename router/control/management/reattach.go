@@ -8,7 +8,8 @@ import (
 
 // A reattacher completes changes of address settings; see package reattach.
 type reattacher interface {
-	// PendingAddresses returns those of the names, or all, that have a pending change, and the exchanges that feed them.
+	// PendingAddresses returns the addresses among names that have a pending change, and the exchanges that feed them. Empty
+	// names mean all addresses.
 	PendingAddresses(names []string) (pending, exchanges []string, err error)
 	StopAddresses(names []string) (left []int64, err error)
 	SwitchAddresses(names []string) error

@@ -14,7 +14,7 @@ import (
 
 // A reloader reads its configuration files again.
 type reloader interface {
-	// ReloadFiles returns nil if the router has none.
+	// ReloadFiles returns nil if the router has no configuration files.
 	ReloadFiles(fileAccess bool) *ReloadResult
 }
 
@@ -25,7 +25,7 @@ type ReloadResult struct {
 	Err                      error // why the old configuration stays; config.Problems for mistakes in files
 }
 
-// maxPendingNames is how many of the addresses that keep their old settings a reply names.
+// maxPendingNames limits how many addresses with a pending change of settings are named in a reply.
 const maxPendingNames = 20
 
 var errNoFiles = badRequest("this router is embedded in a program that gives it no configuration files to reload; change it through that program")
@@ -66,7 +66,7 @@ func (d *Desk) reload(q *request) (*reply, error) {
 	}
 	var pending []string
 	if r, ok := d.router.(reattacher); ok {
-		pending, _, _ = r.PendingAddresses(nil) // which fails only at shutdown
+		pending, _, _ = r.PendingAddresses(nil) // fails only at shutdown
 	}
 	return value(statusOK, append(encoding.Map{
 		{Key: "reloaded", Value: result.Err == nil}, {Key: "applied", Value: texts(result.Applied)}, {Key: "failed", Value: texts(result.Failed)},
@@ -77,8 +77,8 @@ func (d *Desk) reload(q *request) (*reply, error) {
 
 const detailsFile = "last-reload.json"
 
-// keepDetails writes the withheld texts into a site's directory, so that the file system decides who learns them.
-// It returns the entries by which a client finds them, or nil.
+// keepDetails writes the withheld texts into a site's directory, so that file permissions decide who can read them. It
+// returns the reply entries by which a client finds the file, or nil.
 func (d *Desk) keepDetails(failed []string, problems config.Problems) encoding.Map {
 	profiles := d.router.SSLProfiles()
 	i := slices.IndexFunc(profiles, ofRunningSite)

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// maxRetained and maxRetainedBytes bound what is kept between requests. Only a single value may be larger.
+	// maxRetained and maxRetainedBytes bound the number and total size of the values kept between requests. Only a single
+	// value may be larger.
 	maxRetained      = 64
 	maxRetainedBytes = 128 << 20
 	// smallRetained is the size of a value that is kept even when memory is short.
@@ -18,10 +19,10 @@ const (
 
 type retainedKey [sha256.Size]byte
 
-// retained holds what saves the next request work, and charges it to the router's memory limit. Any of it may be
-// dropped.
+// retained caches values that save work for the next request, such as cursors, and charges them to the router's memory
+// limit. Any value may be dropped at any time.
 type retained struct {
-	pool    *buffers.Pool   // nil: that of the process
+	pool    *buffers.Pool   // nil means the pool of the process
 	holder  *buffers.Holder // nil while there are no entries
 	entries []retainedEntry // oldest first
 }
@@ -44,7 +45,8 @@ func (r *retained) take(key retainedKey, now time.Time) (value any) {
 	return value
 }
 
-// put keeps a value at the cost of the oldest, unless it needs more than half of the memory that is available.
+// put stores a value, evicting the oldest values if necessary. It does not store a large value that needs more than half of
+// the available memory.
 func (r *retained) put(key retainedKey, value any, bytes int64, expires time.Time) {
 	r.drop(func(e *retainedEntry) bool { return e.key == key })
 	room := int64(maxRetainedBytes)
@@ -70,7 +72,7 @@ func (r *retained) put(key retainedKey, value any, bytes int64, expires time.Tim
 	r.entries = append(r.entries, retainedEntry{key, value, bytes, expires})
 }
 
-// expire drops what is too old, and what is large while memory is short.
+// expire drops the expired values and, while memory is short, the large values.
 func (r *retained) expire(now time.Time) {
 	r.drop(func(e *retainedEntry) bool {
 		return !now.Before(e.expires) || e.bytes > smallRetained && r.pool.Short()

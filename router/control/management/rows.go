@@ -37,7 +37,7 @@ func configured[T any](section string, entity *T, extra map[string]any) map[stri
 			delete(values, a.Name)
 		case set:
 			values[a.Name] = config.AMQPValue(v)
-		case a.HasDefault && a.Settable(): // it has no effect, and so no field
+		case a.HasDefault && a.Settable(): // the attribute has no effect, so the entity has no field for it
 			values[a.Name] = defaultValue(a)
 		}
 	}
@@ -45,7 +45,7 @@ func configured[T any](section string, entity *T, extra map[string]any) map[stri
 	return values
 }
 
-// lookUp has k make the row of one entity with get.
+// lookUp sets k.row to a function that finds one entity with get, and makes its row from values.
 func lookUp[T any](k *kind, get func(identity string) (T, bool), values func(*T) map[string]any) {
 	k.row = func(identity string, to []any) ([]any, bool) {
 		e, ok := get(identity)
@@ -75,7 +75,7 @@ func indexedKind[T any](name string, all func() []uint64, get func(uint64) (T, b
 // listedKind is a kind whose entities the router returns as one list.
 func listedKind[T any](name string, all func() []T, identity func(*T) string, values func(*T) map[string]any) *kind {
 	k := newKind(name)
-	unique := func() (ids []string, entities []T) { // of those with one identity, the last counts
+	unique := func() (ids []string, entities []T) { // of entities with the same identity, the last counts
 		listed := all()
 		at := make(map[string]int, len(listed))
 		ids, entities = make([]string, 0, len(listed)), make([]T, 0, len(listed))

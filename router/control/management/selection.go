@@ -14,7 +14,8 @@ import (
 const (
 	// maxTerms bounds the conditions of a selection, the attributes and substrings of each, and its sort keys.
 	maxTerms = 8
-	// sortBatch is how many rows beyond its limit a selection gathers before it drops the last.
+	// sortBatch is the least number of rows beyond its limit that a selection gathers before it sorts them and drops the
+	// excess.
 	sortBatch = 1024
 )
 
@@ -41,7 +42,7 @@ type sortKey struct {
 	descending bool
 }
 
-// parseSelection ignores the keys of the body that are not its own.
+// parseSelection parses the selection in the body of a QUERY. It ignores other keys of the body.
 func parseSelection(body encoding.Map) (*selection, error) {
 	s := new(selection)
 	var own encoding.Map
@@ -191,7 +192,7 @@ func (c *condition) holds(row []any) bool {
 	return c.negated
 }
 
-// matchedText is textOf, and the usual text of a number or a boolean.
+// matchedText returns the text that conditions test: the usual text of a number or a boolean, and otherwise textOf(v).
 func matchedText(v any) string {
 	switch v.(type) {
 	case bool, int, int8, int16, int32, int64, uint8, uint16, uint32, uint64, float32, float64:
@@ -224,7 +225,8 @@ func (s *selection) compare(a, b candidate) int {
 	return cmp.Compare(a.index, b.index)
 }
 
-// compare puts true before false, and null and empty text last in both directions.
+// compare orders two values of the key's column. Ascending, true comes before false. Null and empty text come last in both
+// directions.
 func (k sortKey) compare(a, b any) int {
 	m, x := sortValue(a)
 	n, y := sortValue(b)
@@ -259,8 +261,8 @@ func sortValue(v any) (int64, string) {
 // filters reports whether the selection has to read the rows.
 func (s *selection) filters() bool { return len(s.names) > 0 }
 
-// apply returns the indexes of the selected entries in order, and how many there are without the limit. With a limit
-// it holds only a batch more than that.
+// apply returns the indexes of the selected entries in order, and how many entries match regardless of the limit. With a
+// limit, it keeps only the limit plus one batch of rows in memory.
 func (s *selection) apply(l *list) (indexes []int32, matched int) {
 	var best []candidate
 	full := false // best[s.limit-1] is the worst that can still be selected

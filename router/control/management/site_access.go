@@ -63,7 +63,7 @@ func (a *Agent) ProtectSite(keys siteKeys) func(message []byte, complete, own, l
 	return a.site.screen
 }
 
-// A siteGuard applies the rule above. Nil is that of an agent without ProtectSite.
+// A siteGuard enforces the rule described at the top of this file. It is nil for an agent without ProtectSite.
 type siteGuard struct {
 	keys  siteKeys
 	serve func(net.Conn)
@@ -151,7 +151,8 @@ func (g *siteGuard) needsAttestation(q *request, message []byte) bool {
 	return g.active() && !g.take(q.replyTo, bareMessage(message), true) && changesAccess(q)
 }
 
-// statement is what a site signs. The prefix sets it apart from what the key signs for TLS and renewal.
+// statement returns the bytes that a site signs to attest a request. The prefix sets them apart from the data that the same
+// key signs for TLS and renewal.
 func statement(nonce, bare []byte) []byte {
 	n, b := sha256.Sum256(nonce), sha256.Sum256(bare)
 	return slices.Concat([]byte("sluice management attestation\x00"), n[:], b[:])

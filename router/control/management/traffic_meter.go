@@ -11,7 +11,7 @@ import (
 // readingsLifetime is longer than the console's slowest poll.
 const readingsLifetime = time.Minute
 
-// readingsKey is no digest, so no cursor has it.
+// readingsKey is the key of the readings in Desk.retained. It is all zeros and not a digest, so no cursor has it.
 var readingsKey retainedKey
 
 // A trafficMeter sums the increases of all addresses from one list to the next. Unlike a sum over a list, its counts
@@ -20,7 +20,7 @@ type trafficMeter struct {
 	desk *Desk
 	sum  traffic.Counts
 
-	expires time.Time // of the readings, unless memory is short
+	expires time.Time // when the retained readings expire, unless a shortage of memory drops them earlier
 }
 
 // A reading is the counts of an address in the previous list.
@@ -52,7 +52,7 @@ func (m *trafficMeter) totals(rows []traffic.Address) func() encoding.Map {
 	}
 }
 
-// balance returns the router's own totals, which need no readings.
+// balance returns the router's own totals of message outcomes, which need no readings.
 func (m *trafficMeter) balance() encoding.Map {
 	r, ok := m.desk.router.(interface{ Balance() links.BalanceCounts })
 	if !ok {
@@ -66,7 +66,8 @@ func (m *trafficMeter) balance() encoding.Map {
 	return totals
 }
 
-// advance reports whether the previous readings were dropped early, so that the increases since then are not counted.
+// advance adds the increases since the previous readings to m.sum, and retains the new readings. It reports whether the
+// previous readings were dropped early, so that the increases since then are not counted.
 func (m *trafficMeter) advance(rows []traffic.Address) (lost bool) {
 	now := m.desk.now()
 	previous, started := m.desk.retained.take(readingsKey, now).([]reading)
@@ -78,7 +79,7 @@ func (m *trafficMeter) advance(rows []traffic.Address) (lost bool) {
 		}
 		r := reading{name: row.Name}
 		if len(previous) > 0 && previous[0].name == row.Name {
-			r.Counts, r.fell = previous[0].Counts, previous[0].fell // its name would keep a block of an older list alive
+			r.Counts, r.fell = previous[0].Counts, previous[0].fell // not the name, which would keep a block of an older list alive
 		}
 		if increase := r.update(row.Counts); started {
 			m.sum.Add(increase)

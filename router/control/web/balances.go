@@ -14,7 +14,7 @@ var (
 	descAddressMessages = gauge("address_messages_total", "Messages and their copies, by how they ended. Each counts at one router only.", "address", "outcome")
 )
 
-// balances reports what has become of all messages, and of those for the busiest addresses.
+// balances reports how messages have ended, in total and for the busiest addresses.
 func (c *collection) balances(s *measure.Snapshot, f *folder, now time.Time) {
 	for fate := range links.Fates {
 		c.count(descMessages, s.Balance.Ended[fate], fate.String())

@@ -6,7 +6,7 @@ import (
 	"sluice/router/control/measure"
 )
 
-// maxFlowSeries bounds the number of connections with series of their own. The oldest have them.
+// maxFlowSeries bounds the number of connections with series of their own. The oldest connections get them.
 const maxFlowSeries = 1000
 
 var (

@@ -30,7 +30,7 @@ func (x *subscriptionSeries) rows(list []measure.Subscription) []Row {
 	rows, byID := make([]Row, len(list)), make(map[string]matchCounts, len(list))
 	for i, s := range list {
 		last := x.byID[s.ID]
-		if s.Matched < last[0] || s.Unmatched < last[1] || s.Lost < last[2] { // it has ended and begun again
+		if s.Matched < last[0] || s.Unmatched < last[1] || s.Lost < last[2] { // the subscription has ended and begun again
 			last = matchCounts{}
 		}
 		byID[s.ID] = matchCounts{s.Matched, s.Unmatched, s.Lost}

@@ -75,7 +75,7 @@ func walkLMDB(o binary.ByteOrder, data []byte, f func(key, value []byte)) error 
 	return nil
 }
 
-// from returns the file from the start of a page.
+// from returns the contents of the file from the start of the given page onwards.
 func (db *lmdb) from(page uint64) ([]byte, error) {
 	if page >= uint64(len(db.data)/db.pageSize) {
 		return nil, errIncomplete

@@ -68,7 +68,8 @@ func sleep(ctx context.Context, d time.Duration) bool {
 // A snapshot holds metadata by path, with nil for an inaccessible file.
 type snapshot map[string]fs.FileInfo
 
-// stat ignores errors, which the reload will meet and report.
+// stat returns a snapshot of the paths and of the entries of directories among them. It ignores errors, which the reload
+// will meet and report.
 func stat(paths []string) snapshot {
 	s := make(snapshot, len(paths))
 	for _, path := range paths {

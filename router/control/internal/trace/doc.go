@@ -6,7 +6,7 @@
 //	                         ▲                                                           │
 //	                         └────────────── state, answers ◄── client ◄─────────────────┘
 //
-// The first router decides whom to ask, joins the answers and judges the result (walk.go, judge.go). The client only
+// The first router decides which routers to ask, joins the answers and judges the result (walk.go, judge.go). The client only
 // carries opaque strings. So no router keeps state or waits for another one, each question is subject to the client's
 // own rights at management, and the command and the console share all logic and wording.
 //

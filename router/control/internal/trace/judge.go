@@ -10,7 +10,8 @@ type Result struct {
 	Address string `json:"address"`
 	Result  Status `json:"result"`
 	Summary string `json:"summary"`
-	// Receivers counts those that the message can reach, now or after waiting. A broker is among them if the path ends there.
+	// Receivers counts the receivers that the message can reach, now or after waiting. A broker counts if the path ends
+	// there.
 	Receivers int `json:"receivers"`
 	// Complete is false if a part of the path is unknown. Notes then say why.
 	Complete bool     `json:"complete"`
@@ -21,13 +22,15 @@ type Result struct {
 // maxNotes bounds Result.Notes. The steps have all reasons.
 const maxNotes = 10
 
-// precedence lists the statuses of steps by which of them decides for the step above.
+// precedence ranks the statuses for each Choice. The first status in the list that any child step has decides the status of
+// the parent.
 var precedence = map[string][]Status{
 	All: {Waits, Delivered, Unknown, Refused, Released, Discarded},
 	One: {Delivered, Unknown, Waits, Released, Discarded, Refused},
 }
 
-// judge sets the status of a step at a router from those below it, and returns the first cause.
+// judge sets the status of a step at a router from the statuses of the steps below it, and returns the verdict with the
+// first cause.
 func judge(s *Step, router string) Verdict {
 	if s.isRouter() {
 		router = s.Kind + " " + Clip(s.Name)
@@ -49,7 +52,8 @@ func judge(s *Step, router string) Verdict {
 	if v.Status == None && s.Status == "" && s.Otherwise != nil {
 		s.Set(s.Otherwise.Status, "%s", s.Otherwise.Reason)
 	}
-	// A receiver without credit is the cause of the backlog before it. What lies behind a broker is no concern of the sender.
+	// If a step and a step below it both wait, the lower one, such as a receiver without credit, is the cause. But the steps
+	// behind a broker do not affect the sender.
 	inherits := s.Status == "" || s.Kind != Broker && s.Status == Waits && v.Status == Waits
 	switch {
 	case s.Status == Skipped && s.Reason == TooSlow: // the sender gets the message back unless another receiver takes it
@@ -102,7 +106,8 @@ func (w *walk) finish() *Result {
 	return r
 }
 
-// handover says to whom the routers would pass the message. They cannot know its outcome, or what a broker does with it.
+// handover describes the receivers or brokers to which the routers would pass the message. The routers cannot know its
+// outcome, or what a broker does with it.
 func handover(root *Step) string {
 	first := firstEnds(root)
 	text := "can reach " + first.String() + ", which may still reject or release it."
@@ -136,7 +141,8 @@ func firstEnds(s *Step) endCount {
 // endCount counts where the paths of a message end.
 type endCount struct{ receivers, brokers int }
 
-// pathEnds counts at and below s. A waypoint's broker counts only if nobody behind it gets the message.
+// pathEnds counts the ends of the paths at and below s. A waypoint's broker counts only if no receiver or broker behind it
+// gets the message.
 func pathEnds(s *Step) endCount {
 	n := endCount{receivers: s.Count}
 	for _, below := range s.Steps {

@@ -26,7 +26,8 @@ const (
 	ViaEdgeRelay Via = "edgeRelay" // an edge router's anonymous link
 	ViaInterior  Via = "interior"  // from an interior router, to another one or to an edge router
 	ViaLinkRoute Via = "linkRoute" // a routed link from another router
-	// ViaLookup is no message. An edge router asks what its interior router would tell it if a sender attached.
+	// ViaLookup is not a message. It asks how an edge router's interior router would answer if a sender attached at the edge
+	// router.
 	ViaLookup Via = "lookup"
 )
 
@@ -50,24 +51,24 @@ type Arrival struct {
 	Behind []string `json:"behind,omitempty"`
 }
 
-// Uplink is what an interior router tells an edge router about an address.
+// Uplink holds the facts about an address that an interior router reports to an edge router.
 type Uplink struct {
 	Routed     bool `json:"routed,omitempty"`     // by a link route
-	Receivers  bool `json:"receivers,omitempty"`  // beyond the edge router
-	Fallback   bool `json:"fallback,omitempty"`   // likewise, fallback receivers
+	Receivers  bool `json:"receivers,omitempty"`  // there are receivers behind the edge router's uplink
+	Fallback   bool `json:"fallback,omitempty"`   // there are fallback receivers behind the uplink
 	Subscribed bool `json:"subscribed,omitempty"` // there are JMS subscriptions
 	// Refusal is why the edge router may not send to the address.
 	Refusal string `json:"refusal,omitempty"`
 }
 
-// A Status is what becomes of the message at a step, or below it.
+// A Status says what happens to the message at a step, or below it.
 type Status string
 
 // The statuses. All but the last two are also results of a trace.
 const (
 	Delivered Status = "delivered"
 	Waits     Status = "waits"
-	Discarded Status = "discarded" // accepted, although nobody gets it
+	Discarded Status = "discarded" // accepted, although no receiver gets it
 	Released  Status = "released"
 	Refused   Status = "refused"
 	Unknown   Status = "unknown"
@@ -75,7 +76,7 @@ const (
 	Skipped   Status = "skipped" // the message does not go this way
 )
 
-// TooSlow is the reason for a Skipped step whose receiver has exceeded its patience.
+// TooSlow is the reason for a Skipped step whose receiver has exceeded the slow-receiver timeout.
 const TooSlow = "it is skipped as too slow"
 
 // AttachPaused is the wait reason of senders whose attach is not answered while their address is being changed.
@@ -108,7 +109,7 @@ const (
 type Step struct {
 	Kind   string `json:"kind"`
 	Name   string `json:"name"`
-	Detail string `json:"detail,omitempty"` // for people; Judge adds the figures below
+	Detail string `json:"detail,omitempty"` // for people; describe adds the figures of the fields below
 	Status Status `json:"status,omitempty"`
 	Reason string `json:"reason,omitempty"` // for Status, if the cause is at this step
 	Choice string `json:"choice,omitempty"`
@@ -127,8 +128,8 @@ type Step struct {
 
 	Steps []*Step `json:"steps,omitempty"`
 
-	// These are gone when the trace is finished.
-	Next      *Arrival `json:"next,omitempty"`      // whom to ask for the rest of this step
+	// The following fields are cleared when the trace is finished.
+	Next      *Arrival `json:"next,omitempty"`      // the router to ask for the rest of this step, and the message's arrival there
 	Otherwise *Verdict `json:"otherwise,omitempty"` // if no step below takes the message
 }
 
@@ -138,7 +139,7 @@ type Verdict struct {
 	Reason string `json:"reason"`
 }
 
-// Set gives the step a status whose cause is there.
+// Set gives the step a status whose cause lies at this step, with the reason.
 func (s *Step) Set(status Status, format string, args ...any) {
 	s.Status, s.Reason = status, fmt.Sprintf(format, args...)
 }

@@ -20,7 +20,7 @@ const (
 	// minRoom and maxRoom bound one answer. The maximum leaves room for later rounds.
 	minRoom = 4 << 10
 	maxRoom = 96 << 10
-	// maxQuestions is how many are asked in one round, and maxRounds ends a walk whatever routers answer.
+	// maxQuestions is how many questions are asked in one round. maxRounds ends a walk whatever the routers answer.
 	maxQuestions = 32
 	maxRounds    = 500
 	// maxPending and maxVisited are beyond what a real trace reaches. They bound the work for a forged one.
@@ -28,7 +28,8 @@ const (
 	maxVisited = 4 * maxRounds
 )
 
-// A Tracer fills in a step with what its router does with an arriving message, in about so many bytes.
+// A Tracer fills in the step s with its router's handling of an arriving message. The encoded result should take about room
+// bytes at most.
 type Tracer func(q *Query, at *Arrival, s *Step, room int)
 
 // A Question is a request that the client sends to a router. Text is opaque for the client.
@@ -143,7 +144,7 @@ func (s *Step) valid() bool {
 	return s != nil && (s.Next == nil || s.Next.valid()) && !slices.ContainsFunc(s.Steps, func(s *Step) bool { return !s.valid() })
 }
 
-// valid allows Then only for a lookup, which must lead to a message.
+// valid reports whether an arrival is well-formed. Only a lookup may have Then, which must be the arrival of a message.
 func (a *Arrival) valid() bool {
 	switch {
 	case a == nil || len(a.Visited) > maxVisited:
@@ -154,13 +155,13 @@ func (a *Arrival) valid() bool {
 	return a.Then == nil
 }
 
-// encode cannot fail for the types of this package.
+// encode returns v as JSON. Marshalling cannot fail for the types of this package.
 func encode(v any) string {
 	b, _ := json.Marshal(v)
 	return string(b)
 }
 
-// merge completes a step with what its router has answered.
+// merge completes a step with the answer of its router.
 func (s *Step) merge(answer *Step) {
 	s.Next, s.Steps, s.Choice, s.Waiting = answer.Next, answer.Steps, answer.Choice, s.Waiting+answer.Waiting
 	s.WaitReasons = answer.WaitReasons
@@ -181,7 +182,8 @@ func (w *walk) pending() (list []*Step) {
 	return list
 }
 
-// fail ends a step whose router has not answered. Whatever can be learned without it is still asked for.
+// fail handles a step whose router has not answered. If other routers can supply part of the path, questions to them are
+// still scheduled.
 func (w *walk) fail(s *Step, a Answer) {
 	at, old := s.Next, a.Status == http.StatusNotImplemented
 	a.Failure = Clip(a.Failure)

@@ -7,7 +7,8 @@ import (
 )
 
 // A counter is a sum to which all cores add for each message. So that they do not contend for one cache line, it has
-// stripes, like a per-CPU counter of Linux: a stripe passes its part on to the total only when that exceeds a slack.
+// stripes, like a per-CPU counter of Linux: a stripe passes its part on to the total only when the part exceeds a
+// threshold, the slack.
 type counter struct {
 	_       cacheLine
 	total   atomic.Int64
@@ -44,10 +45,11 @@ func (c *counter) add(s stripe, n, slack int64) {
 	}
 }
 
-// estimate is off by at most the slack for each stripe. It reads only what seldom changes.
+// estimate returns the total, which is off by at most the slack for each stripe. It is cheap, because the total seldom
+// changes.
 func (c *counter) estimate() int64 { return c.total.Load() }
 
-// sum is exact while nobody adds.
+// sum returns the total including all stripes. It is exact unless add runs concurrently.
 func (c *counter) sum() int64 {
 	n := c.total.Load()
 	for i := range stripeCount {

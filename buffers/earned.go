@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// Equal shares are small when there are many holders, and most of those may be stalled. So the clients whose
-// messages flow divide a part of the limit among themselves, on top of their shares.
+// Equal shares are small when there are many holders, and most holders may be stalled. So the clients whose messages flow
+// divide a part of the limit among themselves. They "earn" this bonus on top of their shares.
 
 const (
-	// earnedShare divides the limit of a Pool to give what its Holders may earn together.
+	// earnedShare divides the limit of a Pool to give the total bonus of its Holders.
 	earnedShare = 16
-	// maxEarned is what one Holder may earn: enough for the usual credit, in small messages.
+	// maxEarned is the maximum bonus of one Holder, in bytes: enough for the usual credit, in small messages.
 	maxEarned = 512 << 10
-	// earningPeriod is how often a Holder has to earn again. What it has earned lasts through the next period.
+	// earningPeriod is how often a Holder has to earn its bonus again. The bonus lasts through the next period.
 	earningPeriod = int64(time.Second)
 )
 
@@ -23,7 +23,8 @@ type earners struct {
 	current, last atomic.Int64
 }
 
-// Earn says that the holder's messages leave as fast as its share lets them come, at the time now by clock.Now.
+// Earn gives the holder the bonus. The caller has found that the holder's messages leave as fast as its share lets them
+// arrive. The time now is by clock.Now.
 func (h *Holder) Earn(now int64) {
 	if h.unbounded() || h.Router() {
 		return

@@ -4,5 +4,5 @@ package buffers
 
 import "sync"
 
-// A mutex is a field of Owner. Under the build tag "poison" it checks the lock order.
+// A mutex is a mutex that is a field of the type Owner. Under the build tag "poison" it checks the lock order.
 type mutex[Owner any] = sync.Mutex

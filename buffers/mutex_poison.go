@@ -4,5 +4,5 @@ package buffers
 
 import "sluice/tests/lockorder"
 
-// A mutex is a field of Owner, and checks the lock order.
+// A mutex is a mutex that is a field of the type Owner. It checks the lock order.
 type mutex[Owner any] = lockorder.Mutex[Owner]

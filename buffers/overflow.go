@@ -5,8 +5,9 @@ import "math"
 // overflowShare divides the limit of a Pool to give the overflow of all its Holders together.
 const overflowShare = 4
 
-// CountOverflow marks n bytes that the holder has as overflow, or with n below zero unmarks them. Those are frames of paused
-// links that no longer count against a window. Unlike other bytes, they may fill the holder's whole share.
+// CountOverflow marks n of the holder's bytes as overflow, or unmarks them if n is negative. Overflow consists of the
+// frames of paused links that have stopped counting against a session window. Unlike other bytes, it may fill the holder's
+// whole share.
 func (h *Holder) CountOverflow(n int64) {
 	if h != nil {
 		h.overflow.Add(n)
@@ -30,7 +31,8 @@ func (h *Holder) OverflowRoom() int64 {
 	return min(p.Limit()/overflowShare-p.overflow.Load(), (h.share()-held)/2-h.besidesOverflow(held))
 }
 
-// besidesOverflow is the part of held that is not overflow. That of a router counts in full, so that it is throttled.
+// besidesOverflow returns the part of held that is not overflow. For a router it returns all of held, so that the router is
+// throttled.
 func (h *Holder) besidesOverflow(held int64) int64 {
 	if h.Router() {
 		return held

@@ -1,13 +1,14 @@
 package buffers
 
-// ChargeSteps counts CPU time that is spent for the holder, in the steps of filters.
+// ChargeSteps adds n to the CPU time that has been spent for the holder, measured in filter evaluation steps.
 func (h *Holder) ChargeSteps(n int64) {
 	if h != nil {
 		h.steps.Add(n)
 	}
 }
 
-// Steps is the sum of those. When CPU time is short, the holder with the fewest goes first.
+// Steps returns the total that ChargeSteps has counted. When CPU time is short, the holder with the fewest steps goes
+// first.
 func (h *Holder) Steps() int64 {
 	if h == nil {
 		return 0
@@ -15,8 +16,8 @@ func (h *Holder) Steps() int64 {
 	return h.steps.Load()
 }
 
-// Suspend has little read from the peer until Resume, because it has used more CPU time than it may at once. It reports
-// whether the holder was not suspended already.
+// Suspend throttles reading from the peer until Resume, because the peer has used more CPU time than it may at once. It
+// reports whether this call has suspended the holder.
 func (h *Holder) Suspend() bool { return h != nil && h.wake != nil && !h.suspended.Swap(true) }
 
 // Resume undoes Suspend. It is called without locks.
@@ -25,5 +26,5 @@ func (h *Holder) Resume() {
 	h.wake()
 }
 
-// Suspended reports whether Resume has yet to be called.
+// Suspended reports whether the holder is suspended.
 func (h *Holder) Suspended() bool { return h != nil && h.suspended.Load() }

@@ -2,10 +2,10 @@ package buffers
 
 import "time"
 
-// A Window is a flow-control window that follows the bandwidth-delay product: it is a multiple of
-// the bytes that its owner has passed on within one round trip. It grows as they pass, like TCP in
-// slow start, and shrinks by an eighth per round trip. Bytes that only arrive earn nothing, so a
-// slow receiver keeps the window at its minimum. The window pool pays for growth.
+// A Window is a flow-control window that follows the bandwidth-delay product: it is a multiple of the bytes that its owner
+// has passed on within one round trip. It grows as they pass, like TCP in slow start, and shrinks by an eighth per round
+// trip. Bytes that arrive but are not passed on cause no growth, so a slow receiver keeps the window at its minimum. Growth
+// is charged to the window pool.
 //
 // The zero value is a window at its minimum. It is guarded by its owner. Times are in nanoseconds.
 type Window struct {
@@ -13,7 +13,7 @@ type Window struct {
 	since   int64 // when the current round trip began
 	passed  int64 // bytes since then
 	expires int64 // when the window counts as idle
-	loan    *loan // nil until the pool has paid for something
+	loan    *loan // nil until the window first borrows from the pool
 }
 
 // WindowBounds are the limits of a Window in bytes. The owner keeps them, since most are constants.
@@ -25,7 +25,7 @@ type WindowBounds struct {
 	// Prepaid is the size up to which the pool is not charged, because another window bounds the
 	// same bytes and has paid for them.
 	Prepaid int64
-	// Irrevocable says that the peer keeps what it is granted, however long it is idle.
+	// Irrevocable says that a grant cannot be taken back from the peer, however long the peer is idle.
 	Irrevocable bool
 	// Pool pays for growth.
 	Pool *Pool
@@ -86,9 +86,9 @@ func (w *Window) pass(now, rtt, n int64, b WindowBounds) {
 	}
 }
 
-// earned is the window for so many bytes per round trip. On a lossy path a grant takes up to four
-// minimum round trips to come back: TCP's queue adds one, and each retransmission another. Irrevocable
-// grants tie up the pool, so they get only enough to about double while the window is the limit.
+// earned returns the window size for a throughput of passed bytes per round trip. On a lossy path a grant takes up to four
+// minimum round trips to come back: TCP's queue adds one, and each retransmission another. Irrevocable grants tie up the
+// pool, so they get only enough to about double while the window is the limit.
 func (b WindowBounds) earned(passed int64) int64 {
 	if b.Irrevocable {
 		return passed * 5 / 2
@@ -109,16 +109,16 @@ func (w *Window) resize(now, size int64, b WindowBounds) {
 	}
 }
 
-// Hold says how many bytes wait in memory, or may still arrive, only because the window has grown.
-// The pool stays charged for them, even if the window shrinks or nothing passes any more. It is never
-// overdrawn, so the owner has to hold a grant from the moment that it makes it.
+// Hold says how many bytes wait in memory, or may still arrive, only because the window has grown. The pool stays charged
+// for them, even if the window shrinks or nothing passes any more. The pool is never overdrawn, so the owner has to call
+// Hold as soon as it makes a grant.
 func (w *Window) Hold(n int64) {
 	if w.loan != nil {
 		w.loan.pool.windows.hold(w.loan, n)
 	}
 }
 
-// Starved tells whether the window would be larger if the pool had more.
+// Starved reports whether the window would be larger if the window pool had more free memory.
 func (w *Window) Starved(now int64) bool { return w.loan != nil && w.loan.refused && now < w.expires }
 
 // Close returns everything to the pool and resets the window.

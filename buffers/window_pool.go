@@ -5,7 +5,7 @@ import "time"
 const (
 	// maxWindowPool is the size of the window pool in bytes, unless the memory limit is low.
 	maxWindowPool = 48 << 20
-	// windowPoolShare divides Limit to give the size of the pool then.
+	// windowPoolShare divides Limit to give the size of the window pool when the memory limit is low.
 	windowPoolShare = 5
 	// holdStep is the granularity in bytes with which waiting bytes are charged.
 	holdStep = 128 << 10
@@ -13,29 +13,29 @@ const (
 	expiryInterval = int64(100 * time.Millisecond)
 )
 
-// A windowPool pays for the growth of all Windows of a router. A window gets at most half of what
-// the others leave, so stalled windows never take everything and busy ones converge on equal shares.
-// Idle windows are found when somebody else asks: there is no timer.
+// A windowPool lends the memory for the growth of all Windows of a router. A window gets at most half of the bytes that the
+// other windows leave, so stalled windows never take everything and busy ones converge on equal shares. There is no timer:
+// the loans of idle windows expire during calls of lend and Pool.WindowPool.
 //
 // An irrevocable grant stays charged for as long as its peer is idle. Such windows are confined to two
 // thirds of the pool, so that they cannot starve the others.
 type windowPool struct {
-	mu          mutex[windowPool] // guards the fields below, and all changes of loans
-	used        int64
-	irrevocable int64              // the part of used that such windows have
-	loans       map[*loan]struct{} // those that can expire
-	searched    int64
+	mu          mutex[windowPool]  // guards the fields below, and all changes of loans
+	used        int64              // bytes charged for all loans
+	irrevocable int64              // the part of used that irrevocable windows have
+	loans       map[*loan]struct{} // the loans that can expire
+	searched    int64              // when expire last searched for idle windows
 }
 
-// A loan is what one Window has of the pool.
+// A loan is the part of the window pool that one Window has borrowed.
 type loan struct {
 	pool          *Pool // not nil
 	lent, expires int64
 	held          int64 // the part of claimed that is charged
 	irrevocable   bool
 	// Only the window's owner changes these, and so may read them without the lock.
-	claimed int64 // see Window.Hold
-	refused bool
+	claimed int64 // the latest argument of Window.Hold, rounded up to holdStep
+	refused bool  // the latest request was not granted in full
 }
 
 func (l *loan) charge() int64 { return max(l.lent, l.held) }
@@ -56,7 +56,7 @@ func (p *Pool) windowPoolSize() int64 {
 	return maxWindowPool
 }
 
-// share is the most that the pool can spare for l.
+// share returns the maximum bytes that the pool can spare for l.
 func (p *windowPool) share(l *loan) int64 {
 	size := l.pool.windowPoolSize()
 	n := (size - p.used + l.charge()) / 2

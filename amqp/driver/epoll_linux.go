@@ -13,36 +13,38 @@ import (
 	"sluice/amqp/clock"
 )
 
-// An epoll is a set of sockets and the way in which a loop waits for them.
+// An epoll is the set of sockets that an event loop watches, together with the state that decides how the loop waits.
 //
 // While events are rare, the loop sleeps in the runtime's poller like any goroutine. That wakes a second thread for each
-// event, which costs more than to forward a message. So while they are frequent, it waits in the kernel directly and keeps
-// its P, but only briefly, and only while another P is idle. That one serves the runtime's poller and the timers.
+// event, which costs more than forwarding a message. So while events are frequent, the loop waits directly in the kernel
+// and keeps its P, but only briefly, and only while another P is idle. The idle P serves the runtime's poller and the
+// timers.
 type epoll struct {
 	fd     int
 	gate   syscall.RawConn // an epoll set that holds only fd, and that the runtime watches
 	gateFD int
 	pollFn func(uintptr) bool
 	events [maxEvents]unix.EpollEvent
-	n      int           // of events
-	direct bool          // the gate is shut
-	gap    time.Duration // moving average of the waits
+	n      int           // number of valid entries in events
+	direct bool          // events do not wake the runtime's poller, because the loop waits directly
+	gap    time.Duration // moving average of the time spent waiting for an event
 
-	// The load of the process at the last look.
+	// The load of the process when yield last sampled it.
 	samples  [3]metrics.Sample
 	lookedAt int64 // by clock.Now
-	procs    int   // a program or its container may change their number at any time
-	spare    bool  // one of them was idle
+	procs    int   // number of Ps; a program or its container may change it at any time
+	spare    bool  // at least one P was idle
 }
 
 const (
-	// maxEvents is how many events are taken at a time.
+	// maxEvents is the maximum number of events that one poll fetches.
 	maxEvents = 256
 	// directGap is the average wait below which events count as frequent.
 	directGap = 700 * time.Microsecond
 	// directWait bounds a direct wait. The resolution of epoll_wait is 1 ms.
 	directWait = 2 * time.Millisecond
-	// yieldEvery is how long a loop keeps its P without a look at the others, besides one batch or wait.
+	// yieldEvery is how long a loop keeps its P before it checks whether another P is idle. The check may be late by one
+	// batch or wait.
 	yieldEvery = time.Millisecond
 )
 
@@ -82,20 +84,21 @@ func (e *epoll) add(fd int) error {
 
 func (e *epoll) remove(fd int) { _ = unix.EpollCtl(e.fd, unix.EPOLL_CTL_DEL, fd, nil) }
 
-// check returns the events that are there, which are valid until the next call.
+// check returns the pending events without waiting. The result is valid until the next call.
 func (e *epoll) check() []unix.EpollEvent {
 	e.yield()
 	e.poll(0)
 	return e.events[:e.n]
 }
 
-// yield looks at the other Ps, if that is due, and gives goroutines and timers a turn if none is idle.
+// yield samples the scheduler's load, at most once per yieldEvery. If no P is idle, it lets other goroutines and timers
+// run.
 func (e *epoll) yield() {
 	now := clock.Now()
 	if time.Duration(now-e.lookedAt) <= yieldEvery {
 		return
 	}
-	metrics.Read(e.samples[:]) // others hold its lock only to copy counters
+	metrics.Read(e.samples[:]) // other callers hold the metrics lock only to copy counters
 	procs, running, runnable := e.samples[0].Value.Uint64(), e.samples[1].Value.Uint64(), e.samples[2].Value.Uint64()
 	e.lookedAt, e.procs, e.spare = now, int(procs), running+runnable < procs
 	quickCalls.Store(procs > 1)
@@ -104,7 +107,8 @@ func (e *epoll) yield() {
 	}
 }
 
-// wait is check that waits for an event, after a pause. Shared says that the last ones have made other goroutines runnable.
+// wait is like check, but blocks until there is an event. If it waits directly, it first sleeps for pause. The caller sets
+// shared if handling the previous events has made other goroutines runnable.
 func (e *epoll) wait(pause time.Duration, shared bool) []unix.EpollEvent {
 	if shared {
 		e.gap = max(e.gap, 2*directGap) // no direct waits for the next few events
@@ -131,10 +135,10 @@ func (e *epoll) wait(pause time.Duration, shared bool) []unix.EpollEvent {
 	return e.events[:e.n]
 }
 
-// timerSlack is how much longer than asked for a thread sleeps, by the kernel's default.
+// timerSlack is the kernel's default timer slack: a thread sleeps this much longer than it has asked for.
 const timerSlack = 50 * time.Microsecond
 
-// setDirect keeps events from waking the runtime's poller, or lets them.
+// setDirect stops events from waking the runtime's poller if direct is set, and lets them wake it again otherwise.
 func (e *epoll) setDirect(direct bool) {
 	if e.direct == direct {
 		return

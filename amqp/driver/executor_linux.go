@@ -11,28 +11,29 @@ import (
 	"sluice/amqp/transport"
 )
 
-// An executor works through batches, one step at a time. If a step does not end, a watchdog leaves it behind and
-// goes on in another goroutine.
+// An executor works through batches, one step (a read or a kick) at a time. If a step gets stuck, a watchdog abandons its
+// goroutine and continues the batch in a new goroutine.
 type executor struct {
-	resume func(runner uint64) // what that goroutine does
+	resume func(runner uint64) // run by the goroutine that replaces a stuck one
 
 	batch batch // only the current goroutine uses it, and not during a step
 
 	mu       lock.Mutex[executor] // guards the fields below
-	runner   uint64               // numbers the current goroutine
-	steps    uint64               // that have begun
-	stepping bool                 // the last of them has not ended
+	runner   uint64               // identifies the current goroutine; incremented when it is replaced
+	steps    uint64               // number of steps that have begun
+	stepping bool                 // the latest step has not ended
 	watchdog *time.Timer
-	watching atomic.Bool // watchdog is set; also read without the lock
-	seen     uint64      // steps, when it was set
+	watching atomic.Bool // the watchdog is armed; also read without the lock
+	seen     uint64      // value of steps when the watchdog was armed
 }
 
-// A batch is the work of one poll.
+// A batch is the work that results from one poll: connections to read from, and connections to kick, which makes them
+// handle their inbox and write their output.
 type batch struct {
 	reads      []*Driver
 	again      []*Driver // the reads with which the next batch begins
 	kicks      []transport.Owner
-	read, kick int // how many have been taken
+	read, kick int // how many entries of reads and of kicks have been taken
 }
 
 const (
@@ -44,8 +45,8 @@ const (
 	stuckAfter = 100 * time.Millisecond
 )
 
-// work does the batch, and begins the next one with the connections that have more to read. It returns false if the caller has been
-// replaced meanwhile.
+// work runs the steps of the current batch, and starts the next batch with the connections that have more to read. It
+// returns false if the watchdog has replaced the calling goroutine meanwhile.
 func (x *executor) work(runner uint64, r *round) bool {
 	r.executor = x
 	began := r.now
@@ -76,8 +77,8 @@ func (x *executor) work(runner uint64, r *round) bool {
 	return true
 }
 
-// guard sets the watchdog before a step does anything that could block. A heartbeat does without: the timer would wake
-// an idle process twice more.
+// guard arms the watchdog before a step does anything that could block. A step that only handles a heartbeat does not call
+// it, because the timer would wake an idle process twice more.
 func (x *executor) guard() {
 	if x.watching.Load() { // and it stays set until the step has ended
 		return
@@ -111,21 +112,21 @@ func (x *executor) watch() {
 // left is the number of steps that have not been taken.
 func (b *batch) left() int { return len(b.reads) - b.read + len(b.kicks) - b.kick }
 
-// A load is what an event loop knows when it begins a batch. Other executors have the zero value.
+// A load describes the state of an event loop at the start of a batch. Other executors have the zero value.
 type load struct {
-	helpers   int  // the other Ps
+	helpers   int  // number of Ps besides the loop's own
 	saturated bool // the loop has had next to no idle time for a while
 }
 
-// shares decides whether the rest of a batch that has taken so long is handed over. It returns how many reads and how many
-// kicks one goroutine gets then, or else zeros.
+// shares decides whether the rest of a batch, which has run for took so far, is handed over to other goroutines. If so, it
+// returns how many reads and how many kicks each goroutine gets. Otherwise it returns zeros.
 func (b *batch) shares(took time.Duration, l load) (reads, kicks int) {
 	taken, worth := b.read+b.kick, batchTime/2
 	if l.saturated {
 		worth = minShare
 	}
 	switch {
-	case l.helpers < 2: // a single one would be no faster than the loop
+	case l.helpers < 2: // a single helper would be no faster than the loop
 	case len(b.reads) >= maxEvents: // more events wait, so the loop only polls
 		return readGroup, math.MaxInt
 	case took >= minShare && b.left() > taken && took*time.Duration(b.left()) >= worth*time.Duration(taken):
@@ -148,7 +149,7 @@ func (b *batch) take() (*Driver, transport.Owner) {
 	return nil, b.kicks[b.kick-1]
 }
 
-// add takes over what a step has left to do.
+// add moves the follow-up work of a step from w to the batch: connections to read again, and connections to kick.
 func (b *batch) add(w *round) {
 	b.again = append(b.again, w.again...)
 	clear(w.again)
@@ -162,10 +163,11 @@ func (b *batch) add(w *round) {
 	w.owners = w.owners[:0]
 }
 
-// recentKicks is how far add looks for a duplicate. One that it misses finds nothing to do.
+// recentKicks is how many of the latest pending kicks add searches for a duplicate. A missed duplicate is harmless, because
+// the second kick finds nothing to do.
 const recentKicks = 8
 
-// handOver leaves the rest to other goroutines, in groups of these sizes.
+// handOver starts goroutines for the rest of the batch. Each gets at most the given number of reads or of kicks.
 func (b *batch) handOver(reads, kicks int) {
 	for group := range slices.Chunk(b.kicks[b.kick:], kicks) {
 		rest := worklist{owners: slices.Clone(group)}
@@ -178,10 +180,10 @@ func (b *batch) handOver(reads, kicks int) {
 	}
 }
 
-// readGroup is the most reads that one goroutine gets.
+// readGroup is the maximum number of reads that are handed over to one goroutine.
 const readGroup = 32
 
-// once does a batch that a loop has handed over.
+// once runs a single batch that a loop has handed over.
 func (x *executor) once(runner uint64) {
 	growStack(0)
 	r := round{worklist: worklist{impatient: true}, now: clock.Now(), spreadUntil: math.MaxInt64}

@@ -16,16 +16,16 @@ type layeredWire struct {
 	wire   // below the layers
 	top    net.Conn
 	socket *socket
-	flush  func() // has the Driver write what is buffered
+	flush  func() // makes the Driver write the bytes that the layers have queued
 
-	// The reader's.
+	// Only the connection's reader uses these fields.
 	received input // the memory of socket.unread
 	starved  bool  // the layers need more bytes
-	readErr  error // of the layers; final
+	readErr  error // the error that the layers have returned; it is final
 	tls      []tlsInput
 
-	readAt  atomic.Int64 // by clock.Now
-	sending records      // the writer's
+	readAt  atomic.Int64 // when bytes last arrived, by clock.Now
+	sending records      // the records being written; only the writer uses them
 }
 
 // stageSize is how many bytes are handed to the layers at a time: four full TLS records.

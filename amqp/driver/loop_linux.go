@@ -7,12 +7,12 @@ import (
 	"sluice/amqp/internal/lock"
 )
 
-// A loop reads all its sockets that are ready, and then writes what that has caused. So the messages of many senders share
-// a write, and no read finds nothing.
+// A loop is an event loop. It first reads all its sockets that are ready, and then writes the output that those reads have
+// caused. So the messages of many senders share a write, and no system call is spent on an empty socket.
 //
-// It does only what is small and needs no waiting. A connection that is busy, slow or has to wait gets a goroutine for as
-// long as that lasts, and so does the rest of a long batch; that is how the other cores come into use. So one loop
-// serves the process, and light load wakes no further thread.
+// The loop does only small amounts of work that need no waiting. A connection that is busy, slow or has to wait gets a
+// goroutine for as long as that lasts, and so does the rest of a long batch; that is how the other cores come into use. So
+// one loop serves the whole process, and light load wakes no further thread.
 type loop struct {
 	executor
 
@@ -20,14 +20,15 @@ type loop struct {
 	epoll     *epoll
 	moderator moderator
 
-	mu      lock.Mutex[loop] // guards sockets, and the start
+	mu      lock.Mutex[loop] // guards sockets, and starting the loop
 	sockets map[int32]*polled
 }
 
 // eventLoop starts when it is first needed and never ends, like the runtime's poller.
 var eventLoop loop
 
-// add returns false if the loop cannot be started, or cannot watch p.
+// add makes the loop watch p, and starts the loop if necessary. It returns false if the loop cannot be started, or cannot
+// watch p.
 func (l *loop) add(p *polled) bool {
 	l.mu.Lock()
 	if l.epoll == nil {
@@ -48,8 +49,8 @@ func (l *loop) add(p *polled) bool {
 	return true
 }
 
-// remove is called before the descriptor is closed. An event that has been fetched already may reach the next socket with
-// that number, which costs only empty reads.
+// remove stops watching p. It must be called before the descriptor is closed. An event that has already been fetched may
+// reach the next socket with the same descriptor number, which costs only empty reads.
 func (l *loop) remove(p *polled) {
 	l.epoll.remove(p.fd)
 	l.mu.Lock()
@@ -57,7 +58,7 @@ func (l *loop) remove(p *polled) {
 	l.mu.Unlock()
 }
 
-// run is the loop, until the watchdog replaces it.
+// run polls and handles events until the watchdog replaces its goroutine.
 func (l *loop) run(runner uint64) {
 	r := round{worklist: worklist{impatient: true}}
 	var ready [maxEvents]*polled

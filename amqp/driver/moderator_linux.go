@@ -2,28 +2,28 @@ package driver
 
 import "time"
 
-// A moderator watches the load of an event loop, and decides two things when that is high.
+// A moderator measures the load of an event loop, and makes two decisions when the load is high.
 //
-// Large reads go to goroutines, and so to other cores, if further reads wait behind them. If the load lasts, so do parts
-// of short batches (batch.shares).
+// First, large reads go to goroutines, and so to other cores, if further reads wait behind them. If the load lasts, parts
+// of short batches go to goroutines too (batch.shares).
 //
-// And the loop may pause between polls, as a network card moderates its interrupts. A peer that sends at full speed, one
-// message at a time, otherwise costs a read and a write for every few messages. But a peer that waits for answers is only slowed
-// by pauses. So they are tried for one period, and kept only if they save most reads and cost no throughput.
+// Second, the loop may pause between polls, as a network card moderates its interrupts. A peer that sends at full speed,
+// one message at a time, otherwise costs a read and a write for every few messages. But pauses only slow down a peer that
+// waits for answers. So they are tried for one period, and kept only if they save most reads and cost no throughput.
 type moderator struct {
 	state       moderation
-	began       int64 // the period, by clock.Now
+	began       int64 // when the current period began, by clock.Now
 	period      usage
 	unpaused    usage // the last period without pauses
 	left        int   // periods until pauses are tried again, or compared again
-	backoff     int   // what left was set to after the last trial that failed
+	backoff     int   // periods between two trials; grows with each trial that fails
 	spreadUntil int64 // large reads go to goroutines until then, by clock.Now
 
-	full           int // periods in a row with next to no idle time
-	saturatedUntil int64
+	full           int   // consecutive periods with almost no idle time
+	saturatedUntil int64 // the loop counts as saturated until then, by clock.Now
 }
 
-// A usage is what a loop has done in some time.
+// A usage is the work that a loop has done in one period.
 type usage struct {
 	length, busy time.Duration
 	reads, bytes int
@@ -41,11 +41,12 @@ const (
 	loadPeriod = 4 * time.Millisecond
 	// pollSpacing is the time from one poll to the next while the loop pauses.
 	pollSpacing = 200 * time.Microsecond
-	// pausedPeriods is how many periods pass before the loop looks how it does without pauses.
+	// pausedPeriods is how many periods the loop keeps pausing before it measures its throughput without pauses again.
 	pausedPeriods = 32
 	// maxBackoff bounds the periods between two trials.
 	maxBackoff = 256
-	// fullPeriods tell saturation from a burst, or from a thread that has been preempted.
+	// fullPeriods is how many consecutive busy periods count as saturation. Fewer may be a burst, or a thread that has been
+	// preempted.
 	fullPeriods = 5
 	// spreadTime is how long large reads go to goroutines after a period in which the loop was saturated.
 	spreadTime = 25 * loadPeriod

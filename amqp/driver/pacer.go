@@ -7,9 +7,9 @@ type sendQueue interface {
 	// SetLowWater works like TCP_NOTSENT_LOWAT: writes block while n bytes are unsent. Zero
 	// removes the limit. It returns false if the socket does not support this.
 	SetLowWater(n int) bool
-	// Drained reports whether less than half of that is unsent, or the socket has failed.
+	// Drained reports whether less than half of the low-water mark is unsent, or the socket has failed.
 	Drained() bool
-	// AwaitDrained blocks until it is.
+	// AwaitDrained blocks until Drained would return true.
 	AwaitDrained()
 }
 
@@ -23,12 +23,12 @@ const (
 	fastBurst = 1 << 20
 )
 
-// A pacer keeps a socket's send queue short, because nothing can overtake what is in there.
-// After each burst of bytes the writer waits for the queue to drain, and the time that this takes
-// sizes the next burst. Bytes in flight do not count, so a long link stays full.
+// A pacer keeps a socket's send queue short, because no urgent frame can overtake the bytes in that queue. After each burst
+// of bytes the writer waits for the queue to drain, and the time that this takes sizes the next burst. Bytes in flight do
+// not count, so a long network path stays full.
 //
-// The low-water mark alone is not enough: the kernel adds up to 64 KiB to its last segment
-// regardless. A pacer belongs to whoever is writing.
+// The low-water mark alone is not enough: the kernel adds up to 64 KiB to its last segment regardless. Only the goroutine
+// that is currently writing may use a pacer.
 type pacer struct {
 	queue     sendQueue // nil if the socket has none
 	burst     int       // bytes; 0 if writes are not paced
@@ -48,8 +48,8 @@ func newPacer(q sendQueue) pacer {
 	return pacer{queue: q, burst: minBurst}
 }
 
-// wrote counts a write that has blocked for some time. It returns false if await must be called
-// before the next one.
+// wrote counts a write of n bytes that has blocked for the given time. It returns false if await must be called before the
+// next write.
 func (p *pacer) wrote(n int, blocked time.Duration) bool {
 	if p.burst == 0 {
 		return true

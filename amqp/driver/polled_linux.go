@@ -39,8 +39,8 @@ func Poll(c net.Conn) net.Conn {
 	return p
 }
 
-// A polled is a non-blocking socket whose readiness an event loop reports. It is a net.Conn like any other. In addition,
-// a Driver can park at it, and is then called by the loop.
+// A polled is a non-blocking socket whose readiness an event loop reports. It is a net.Conn like any other. In addition, a
+// Driver can park at it: the Driver then has no goroutine, and the loop resumes it when input arrives.
 type polled struct {
 	fd            int
 	local, remote net.Addr
@@ -84,16 +84,17 @@ func (p *polled) notify(events uint32) (resume *Driver, woken bool) {
 	return resume, woken
 }
 
-// A readResult says what the last read has left in a socket.
+// A readResult says whether the last read has left data in a socket.
 type readResult uint8
 
 const (
-	readFull  readResult = iota // there may be more
-	readShort                   // it took all data, but the end of the stream may follow
-	readEmpty                   // it found nothing
+	readFull  readResult = iota // the read filled the buffer, so there may be more
+	readShort                   // the read took all data, but the end of the stream may follow
+	readEmpty                   // the read found nothing
 )
 
-// park has d resumed when a read may succeed or fail. It returns false if that is so already.
+// park registers d to be resumed as soon as a read would return data or an error. It returns false, and does not register
+// d, if that may already be the case.
 func (p *polled) park(d *Driver, last readResult) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -115,7 +116,8 @@ func (p *polled) failure(dir *direction) error {
 	return nil
 }
 
-// interrupt lets everybody who waits notice a failure.
+// interrupt wakes the blocked calls, and resumes the parked Driver if reads now fail, so that they notice a close or an
+// expired deadline. The caller holds mu.
 func (p *polled) interrupt() {
 	p.changed.Broadcast()
 	if d := p.parked; d != nil && p.failure(&p.in) != nil {

@@ -9,8 +9,8 @@ import (
 	"sluice/amqp/sasl"
 )
 
-// The reader is whoever reads from a connection at the moment: a goroutine in readLoop, or an event loop in turn. A Driver that
-// is parked at its wire has none.
+// A connection's reader is the goroutine that currently reads from it: either its own goroutine in readLoop, or an event
+// loop in turn. A Driver that is parked at its wire (idle, waiting for input without a goroutine) has no reader.
 
 // errNoInput is the result of a read that would have to wait, from a wire at which a Driver can park.
 var errNoInput = errors.New("no input")
@@ -18,7 +18,7 @@ var errNoInput = errors.New("no input")
 // smallBatch is the size in bytes up to which the fixed cost of a system call dominates.
 const smallBatch = 16 << 10
 
-// readLoop reads and handles until the Driver is parked or has ended.
+// readLoop reads and handles frames until the Driver is parked or has ended.
 func (d *Driver) readLoop() {
 	var w worklist
 	for large := false; ; { // after a large batch, more has usually come
@@ -45,7 +45,8 @@ func (d *Driver) readLoop() {
 	}
 }
 
-// park leaves the Driver without a reader if there is nothing to read. The caller must not touch the reader's fields afterwards.
+// park leaves the Driver without a reader if there is nothing to read, and reports whether it has done so. After a true
+// result, the caller must not touch the reader's fields.
 func (d *Driver) park() bool {
 	if d.readsAhead || !d.wire.drained() {
 		return false
@@ -54,8 +55,9 @@ func (d *Driver) park() bool {
 	return d.wire.park(d)
 }
 
-// consume handles the frames that have been read, and writes the answers. It is called with mu held and releases it. It returns
-// a step of SASL that has to be found out, and whether the next read may follow without await.
+// consume handles the frames that have been read, and writes the answers. It is called with mu held and releases it. It
+// returns the function that computes the next SASL step, if one is pending, and whether the next read may follow without a
+// call of await.
 func (d *Driver) consume(w *worklist) (pending func(context.Context) sasl.Step, quiet bool) {
 	now := time.Now()
 	d.in.fresh = false
@@ -88,12 +90,13 @@ func (d *Driver) mayReadOn() bool {
 	return d.opened && !d.conn.Ended() && !d.conn.Congested() && !d.mayPause()
 }
 
-// isHeartbeat reports whether all that is unhandled is one empty frame.
+// isHeartbeat reports whether the unhandled input is exactly one empty frame.
 func (in *input) isHeartbeat() bool {
 	return string(in.chunk.Bytes()[in.start:in.end]) == "\x00\x00\x00\x08\x02\x00\x00\x00"
 }
 
-// await does what the reader has to wait for between two reads. It returns false if the connection has ended.
+// await does the blocking work between two reads: it computes a pending SASL step, and waits for congested output to be
+// written and for memory. If the connection has ended, await finishes it and returns false.
 func (d *Driver) await(pending func(context.Context) sasl.Step, w *worklist) bool {
 	if pending != nil {
 		d.find(pending)
@@ -101,7 +104,7 @@ func (d *Driver) await(pending func(context.Context) sasl.Step, w *worklist) boo
 	}
 	d.mu.Lock()
 	for d.writing && (d.conn.Congested() || d.conn.Ended()) {
-		// The peer has to read what it was sent before more is read from it.
+		// The peer has to read the pending output before more is read from it.
 		d.written.Wait()
 	}
 	d.awaitMemory()
@@ -110,7 +113,8 @@ func (d *Driver) await(pending func(context.Context) sasl.Step, w *worklist) boo
 		d.lose(errEnded)
 	}
 	d.mu.Unlock()
-	// Whoever had news meanwhile did not get the lock, and waits for nobody.
+	// A goroutine that has kicked the Driver meanwhile did not get the lock and did not wait for it, so its work is done
+	// here.
 	w.rounds = 0
 	d.run(w)
 	w.drain()

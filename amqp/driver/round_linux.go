@@ -14,23 +14,25 @@ import (
 const (
 	// longTurn is the CPU time beyond which a turn delays an event loop's other connections noticeably.
 	longTurn = 500 * time.Microsecond
-	// banFactor says for how many times the length of such a turn a connection is read only by goroutines of its own.
+	// banFactor sets the length of a ban: after a long turn, a connection is read only by goroutines of its own for
+	// banFactor times the length of that turn.
 	banFactor = 20
-	// timedFor is how long the turns of a connection are timed after a long one. Rarer ones would get around a ban anyway.
+	// timedFor is how long the CPU time of a connection's turns is measured after a long turn. Long turns that are further
+	// apart would not fall within a ban anyway.
 	timedFor = banFactor * stuckAfter
 )
 
-// A round is the turns that one goroutine gives to the connections that an event loop has found ready.
+// A round is the state of one goroutine while it gives a turn to each connection that an event loop has found ready.
 type round struct {
 	worklist
 	executor     *executor
 	now          int64 // when the last step ended, by clock.Now
 	spreadUntil  int64 // until then large reads go to goroutines if other reads wait behind them
 	load         load
-	queued       bool    // other reads do wait
+	queued       bool    // other reads wait behind the current one
 	busiest      *Driver // had the last large read that was not handed over
 	reads, bytes int
-	again        []*Driver // have more to read
+	again        []*Driver // connections that have more to read
 }
 
 // turn is one pass of readLoop for an event loop. It leaves the writes to other connections to the round, and never waits.
@@ -43,8 +45,9 @@ func (d *Driver) turn(w *round) {
 	next := d.readOnce(w)
 	w.now = clock.Now()
 	if took := time.Duration(w.now - began); took > longTurn {
-		// On a busy machine most long turns have only been preempted. CPU time tells, but costs a system call.
-		if took > stuckAfter || timed && (threadTime()-cpu).Abs() > longTurn { // after a change of threads, it has waited
+		// On a busy machine most long turns have only been preempted. CPU time shows the difference, but reading it costs a
+		// system call.
+		if took > stuckAfter || timed && (threadTime()-cpu).Abs() > longTurn { // a change of threads means that the turn has blocked
 			d.bannedUntil = w.now + int64(banFactor*took)
 		}
 		d.timedUntil = max(w.now, d.bannedUntil) + int64(timedFor)
@@ -61,7 +64,8 @@ func (d *Driver) turn(w *round) {
 	}
 }
 
-// readOnce reads and handles one batch. It returns what is left for a goroutine, if anything.
+// readOnce reads from the connection once and handles the frames. If the rest of the work needs a goroutine, it returns the
+// function for that goroutine to run, and otherwise nil.
 func (d *Driver) readOnce(w *round) func(*Driver) {
 	if w.now < d.bannedUntil || !d.opened {
 		return (*Driver).readLoop
@@ -92,8 +96,8 @@ func (d *Driver) readOnce(w *round) func(*Driver) {
 	}
 }
 
-// keeps decides whether a large read is handled here. One busy connection stays even while the loop is saturated: if all left,
-// the loop would only pass work to another core, which costs more and gains nothing.
+// keeps reports whether this round handles a large read of d itself. One busy connection stays even while the loop is
+// saturated: if all of them left, the loop would only pass work to another core, which costs more and gains nothing.
 func (r *round) keeps(d *Driver) bool {
 	if r.queued && r.now < r.spreadUntil && d != r.busiest {
 		return false
@@ -102,7 +106,7 @@ func (r *round) keeps(d *Driver) bool {
 	return true
 }
 
-// step reads from d or else kicks o.
+// step reads from d or, if d is nil, kicks o.
 func (r *round) step(d *Driver, o transport.Owner) {
 	r.rounds = maxRounds - stepRounds
 	if d != nil {
@@ -114,7 +118,8 @@ func (r *round) step(d *Driver, o transport.Owner) {
 	r.now = clock.Now()
 }
 
-// finish does what is left of a round outside a loop.
+// finish completes a round that no further batch follows. Connections with more to read get goroutines, and the pending
+// kicks are run.
 func (r *round) finish() {
 	for _, d := range r.again {
 		go d.readLoop()
@@ -123,7 +128,7 @@ func (r *round) finish() {
 	r.drain()
 }
 
-// stepRounds is how many times one step writes.
+// stepRounds is the maximum number of writes in one step.
 const stepRounds = 4
 
 // threadTime is the CPU time of the current thread.
@@ -133,7 +138,8 @@ func threadTime() time.Duration {
 	return time.Duration(t.Nano())
 }
 
-// growStack gives a new goroutine the stack of a reader in one step. Otherwise it is copied three times, with all its frames.
+// growStack grows the stack of a new goroutine at once to the size that a reader needs. Otherwise the stack is copied three
+// times, with all its frames.
 //
 //go:noinline
 func growStack(i int) byte {

@@ -47,14 +47,14 @@ func sendQueueOf(c net.Conn) sendQueue {
 	return kernelQueue(c)
 }
 
-// A socket is the bottom layer of TLS or WebSocket. During their handshakes it passes calls on.
-// While a layeredWire is attached, the layers read from memory and write to memory instead, and
-// never block. What they write on their own (key updates, alerts, pongs) joins the same queue as
-// the data, so records leave in the order in which they were encrypted.
+// A socket is the bottom layer of TLS or WebSocket. During their handshakes it passes calls on to the underlying
+// connection. While a layeredWire is attached, the layers read from memory and write to memory instead, and never block.
+// Records that the layers write on their own (key updates, alerts, pongs) join the same queue as the data, so records leave
+// in the order in which they were encrypted.
 type socket struct {
 	net.Conn
 	attached atomic.Bool
-	unread   []byte // received, and not yet read by the layers; the reader's
+	unread   []byte // received, and not yet read by the layers; only the reader uses it
 
 	mu      lock.Mutex[socket] // guards the fields below
 	holder  *buffers.Holder
@@ -63,7 +63,7 @@ type socket struct {
 	control int // bytes of queue that were written outside a batch
 }
 
-// errWouldBlock is what the layers read when they have had all that was received.
+// errWouldBlock is the error that the layers get from Read when they have consumed all received bytes.
 var errWouldBlock = os.ErrDeadlineExceeded
 
 // maxControl bounds the bytes of replies that a peer can cause without reading them.
@@ -102,7 +102,7 @@ func (s *socket) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// ControlBacklog returns how many bytes of the layers' own wait to be sent, and whether writes are
+// ControlBacklog returns how many bytes that the layers have written on their own wait to be sent, and whether writes are
 // queued at all. Package websocket uses it to decide whether to answer a ping.
 func (s *socket) ControlBacklog() (n int, queued bool) {
 	s.mu.Lock()

@@ -10,11 +10,12 @@ import (
 )
 
 // crypto/tls grows a connection's input buffer to its largest record, up to 32 KiB, and has no way to shrink it. That is
-// twice what the rest of an idle connection takes. Reserving it would lock out most clients with small messages, and
-// ignoring it would let those with large ones exceed the memory limit. So the reader looks at the buffer by reflection:
-// it charges the real size, and drops an empty buffer when connections are many. It never reads or reuses the bytes.
+// twice the memory of the rest of an idle connection. Reserving it would lock out most clients with small messages, and
+// ignoring it would let clients with large messages exceed the memory limit. So the reader inspects the buffer by
+// reflection: it charges the real size, and drops an empty buffer when there are many connections. It never reads or reuses
+// the bytes.
 
-// smallTLSInput is about what a handshake leaves, which the footprint of every connection includes.
+// smallTLSInput is the approximate size of the buffer after a handshake. The footprint of every connection includes it.
 const smallTLSInput = 2 << 10
 
 // A tlsInput is the input buffer of one TLS layer. It belongs to the reader.
@@ -23,8 +24,8 @@ type tlsInput struct {
 	charged int
 }
 
-// tlsInputs returns those of all layers of c. With a Go release that keeps its input otherwise there are none, and the
-// buffers count only when the heap is measured.
+// tlsInputs returns the input buffers of all TLS layers of c. With a Go release that stores its input differently it
+// returns none, and the buffers count only when the heap is measured.
 func tlsInputs(c net.Conn) (list []tlsInput) {
 	for t, ok := layer[*tls.Conn](c); ok; t, ok = layer[*tls.Conn](t.NetConn()) {
 		field := reflect.ValueOf(t).Elem().FieldByName("rawInput")
@@ -35,7 +36,8 @@ func tlsInputs(c net.Conn) (list []tlsInput) {
 	return list
 }
 
-// trim is called between reads, when the layer has used all its input.
+// trim drops a large empty buffer of a client if the pool is crowded, and updates the footprint of h. It is called between
+// reads, when the layer has used all its input.
 func (t *tlsInput) trim(h *buffers.Holder) {
 	spare := t.buffer.Len() == 0 && t.buffer.Cap() > smallTLSInput
 	if spare && !h.Router() && h.Pool().Crowded() { // until then, all buffers fit into a quarter of the limit

@@ -2,8 +2,8 @@ package encoding
 
 import "encoding/binary"
 
-// ValueEnd returns where the value at b[at:end] ends, -1 if that is beyond end or
-// cannot be told. It looks at no more than the size (§1.6).
+// ValueEnd returns the offset at which the value that begins at b[at] ends, or -1 if that is beyond end or cannot be
+// determined. It reads only constructors and sizes (§1.6).
 func ValueEnd(b []byte, at, end int) int {
 	if at < 0 || at >= end {
 		return -1

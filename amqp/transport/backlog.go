@@ -1,7 +1,7 @@
 package transport
 
-// A Backlog is stage one of a link: the frames that it has received and not pulled, in order. They keep their places in
-// the session's incoming-window, and so stop the peer in the end. F is the link's record of a frame.
+// A Backlog holds, in order, the frames that an incoming link has received and not yet pulled (stage one of the pipeline).
+// They keep occupying the session's incoming-window, and so eventually stop the peer. F is the link's record of a frame.
 //
 // The methods take the endpoint of that link, which has to implement Waiting. The zero value is empty.
 type Backlog[F interface{ PayloadLen() int }] struct {
@@ -12,10 +12,10 @@ type Backlog[F interface{ PayloadLen() int }] struct {
 // Len is the number of frames.
 func (b *Backlog[F]) Len() int { return len(b.frames) }
 
-// Bytes is the size of their payloads.
+// Bytes is the total size of the frames' payloads.
 func (b *Backlog[F]) Bytes() int64 { return b.bytes }
 
-// Frames borrows them, the oldest first. The caller may change all but their payloads.
+// Frames returns the frames, oldest first, without copying them. The caller may change everything except their payloads.
 func (b *Backlog[F]) Frames() []F { return b.frames }
 
 // Push adds a frame, which should no longer pin the buffer that it was read into.
@@ -29,7 +29,7 @@ func (b *Backlog[F]) Push(e *Endpoint, f F) {
 	e.session.Backlog(1, size)
 }
 
-// Pop removes the oldest frame. The link calls Session.Pulled for it, as for one that has not waited.
+// Pop removes and returns the oldest frame. The link must call Session.Pulled for it, as for a frame that has not waited.
 func (b *Backlog[F]) Pop(e *Endpoint) F {
 	f := b.frames[0]
 	clear(b.frames[:1])
@@ -44,7 +44,7 @@ func (b *Backlog[F]) Pop(e *Endpoint) F {
 	return f
 }
 
-// Drop passes each frame to release, and frees its place in the window.
+// Drop empties the backlog. It passes each frame to release, and frees the frame's slot in the incoming-window.
 func (b *Backlog[F]) Drop(e *Endpoint, release func(F)) {
 	for len(b.frames) > 0 {
 		release(b.Pop(e))

@@ -2,8 +2,8 @@ package transport
 
 import "time"
 
-// There are three ways to run a function under the lock of a connection: Do, PostFunc and After. All of them work after
-// the connection has closed too. What happens for every message uses a typed Post instead, which does not allocate.
+// There are three ways to run a function under the lock of a connection: Do, PostFunc and After. All of them also work
+// after the connection has closed. Work that occurs for every message uses a typed Post instead, which does not allocate.
 
 // Do runs f under the lock of c, and waits for it. The caller must not hold the lock of any connection or address.
 // Nothing runs unless the owner is a Locker, as the driver is.
@@ -13,8 +13,8 @@ func (c *Conn) Do(f func(*Conn)) {
 	}
 }
 
-// PostFunc has f run under the lock of c soon, in order with other posts and with the outcomes that by has collected.
-// It may be called under any lock. By is the connection whose lock the caller holds, or nil.
+// PostFunc schedules f to run under the lock of c, in order with other posts and with the outcomes that by has collected.
+// It may be called under any lock. The parameter by is the connection whose lock the caller holds, or nil.
 func (c *Conn) PostFunc(by *Conn, f func()) {
 	if by != nil {
 		by.flushSettling()
@@ -27,8 +27,8 @@ type postedFunc func()
 
 func (f postedFunc) HandlePost(*Post) { f() }
 
-// Wake has the inbox and the output of c served: by the goroutine that holds the lock of by, once it has released it,
-// or at once if by is nil.
+// Wake makes c handle its inbox and write its output. The goroutine that holds the lock of by does this after it has
+// released that lock. If by is nil, a new goroutine does it at once.
 func (c *Conn) Wake(by *Conn) {
 	if by != nil {
 		by.Touch(c)
@@ -47,7 +47,7 @@ func (c *Conn) After(d time.Duration, f func(*Conn)) *time.Timer {
 // The zero value is stopped.
 type Timer struct{ timer *time.Timer }
 
-// Set has expire called under the lock of conn after d, unless Set or Stop is called first.
+// Set schedules expire to be called under the lock of conn after d, unless Set or Stop is called first.
 func (t *Timer) Set(conn *Conn, d time.Duration, expire func()) {
 	t.Stop()
 	var timer *time.Timer
@@ -63,7 +63,7 @@ func (t *Timer) Set(conn *Conn, d time.Duration, expire func()) {
 // Running reports whether expire is yet to be called.
 func (t *Timer) Running() bool { return t.timer != nil }
 
-// Stop cancels that call.
+// Stop cancels the pending call of expire, if there is one.
 func (t *Timer) Stop() {
 	if t.timer != nil {
 		t.timer.Stop()

@@ -7,9 +7,9 @@ import (
 )
 
 // Transfers and dispositions that cross a detach or an end reach no link (§2.6.5). If they are part of a transaction, the
-// peer could still commit the rest of it, so Conn.Discarded hears of them.
+// peer could still commit the rest of it, so they are reported to Conn.Discarded.
 
-// lostDeliveries remembers up to where outgoing deliveries of a session have been lost with their links.
+// lostDeliveries records the highest delivery-id among a session's outgoing deliveries that were lost with their links.
 type lostDeliveries struct {
 	any  bool
 	last amqp.DeliveryNumber

@@ -9,9 +9,9 @@ import (
 
 var errInternal = amqp.Errorf(amqp.CondInternalError, "the router had an internal error on this connection, which is in its log; connect again")
 
-// InternalError records a defect that was detected before it has changed anything, such as an event that a state
-// table forbids, and has the connection closed. The caller gives up what it was doing, and leaks what that holds.
-// It may be called from any goroutine, under any lock.
+// InternalError records a defect that was detected before it has changed anything, such as an event that a state table
+// forbids, and closes the connection asynchronously. The caller abandons its operation, and leaks the resources that the
+// operation holds. It may be called from any goroutine, under any lock.
 func (c *Conn) InternalError(format string, args ...any) {
 	c.cfg.Faults.Report(fmt.Sprintf(format, args...))
 	if owner, ok := c.owner.(interface{ Close(*amqp.Error) }); ok && !c.faulty.Swap(true) {

@@ -8,8 +8,8 @@ import (
 	"sluice/amqp/frames"
 )
 
-// A relay passes a detach on, and answers it when the next hop has. Deferring and AnswerDetach
-// are for the link that receives the detach, and DetachAndWait for the one that passes it on.
+// A relay passes a detach on, and answers it when the next hop has answered. Deferring and AnswerDetach are for the link
+// that receives the detach, and DetachAndWait is for the link that passes it on.
 
 // detachTimeout is how long DetachAndWait waits for the peer's detach.
 const detachTimeout = 10 * time.Second
@@ -21,7 +21,7 @@ type Deferring interface {
 	DefersDetach() bool
 }
 
-// deferDetach handles the peer's detach without answering it, and reports whether the link wants that.
+// deferDetach handles the peer's detach without answering it, if the link asks for that. It reports whether it has done so.
 func (e *Endpoint) deferDetach(f *frames.Detach) bool {
 	l, ok := e.link.(Deferring)
 	if !ok || e.state != attached || e.cutoff.detachSent || !l.DefersDetach() {
@@ -33,7 +33,7 @@ func (e *Endpoint) deferDetach(f *frames.Detach) bool {
 	if s.state == sessionMapped {
 		s.byRemote.remove(f.Handle)
 		e.state, e.peerClosed = detachReceived, f.Closed
-		s.conn.names[linkName{e.name, e.role}] = e // see steal
+		s.conn.names[linkName{e.name, e.role}] = e // so that steal can answer the detach if the peer reuses the name
 	}
 	return true
 }
@@ -51,7 +51,7 @@ func (e *Endpoint) AnswerDetach(err *amqp.Error) {
 	s.charge(-e.bytes)
 }
 
-// A pendingDetach is a detach of this end whose answer somebody waits for.
+// A pendingDetach is a detach that this end has sent with DetachAndWait, and the deadline for the peer's answer.
 type pendingDetach struct {
 	endpoint *Endpoint
 	deadline time.Time
@@ -78,7 +78,7 @@ func (e *Endpoint) confirm(why CloseCause) {
 	}
 }
 
-// expireDetaches ends the waits that have lasted too long, and forgets those that are over.
+// expireDetaches fails the pending detaches whose deadline has passed, and removes the completed ones from the list.
 func (c *Conn) expireDetaches(now time.Time) {
 	pending := c.detaching
 	c.detaching = nil

@@ -8,7 +8,7 @@ import (
 
 // A cutoff stops a peer that keeps sending although it was asked to drain, without losing a message.
 type cutoff struct {
-	unsettled  bool // new unsettled deliveries are discarded
+	unsettled  bool // the current delivery is being discarded
 	discarding bool // the current delivery is one of them
 	detachSent bool // the link still takes transfers, until the peer's detach
 }
@@ -18,7 +18,7 @@ type cutoff struct {
 // transaction still reach the link, since the transaction could be committed without them.
 func (e *Endpoint) IgnoreUnsettled() { e.cutoff.unsettled = true }
 
-// discards reports whether t is kept from the link.
+// discards reports whether t is discarded instead of being passed to the link.
 func (c *cutoff) discards(t *frames.Transfer, first bool) bool {
 	if first {
 		c.discarding = c.unsettled && !t.Settled && t.State.Kind == messaging.StateNone
@@ -34,5 +34,5 @@ func (e *Endpoint) DetachGracefully(err *amqp.Error) {
 	}
 }
 
-// Receiving reports whether the link has got the beginning of a delivery, and not its end.
+// Receiving reports whether the link has received the beginning of a delivery, but not yet its end.
 func (e *Endpoint) Receiving() bool { return e.inDelivery && !e.cutoff.discarding }

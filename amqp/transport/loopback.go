@@ -10,9 +10,9 @@ import (
 // A LoopbackPeer sends on a link in place of the connection's peer. Its methods are called in the middle of the link's
 // own, so they must not call the link.
 type LoopbackPeer interface {
-	// Flow tells that the link's credit has changed.
+	// Flow notifies the peer that the link's credit has changed.
 	Flow()
-	// Disposed tells the state of n deliveries, from id on.
+	// Disposed reports the state of n consecutive deliveries, beginning with id.
 	Disposed(id amqp.DeliveryNumber, n int, state messaging.DeliveryState)
 }
 
@@ -29,7 +29,8 @@ func (c *Conn) Loopback(l Receiving, name string, peer LoopbackPeer) *Endpoint {
 	return e
 }
 
-// Feed takes payload, and gives it to a link that Loopback has attached as the next frame of the unsettled delivery id.
+// Feed passes payload, as the next frame of the unsettled delivery id, to a link that Loopback has attached. It takes
+// ownership of payload.
 func (e *Endpoint) Feed(id amqp.DeliveryNumber, format uint32, payload buffers.Slice, more bool) {
 	if e.link == nil {
 		payload.Release()
@@ -43,5 +44,6 @@ func (e *Endpoint) Feed(id amqp.DeliveryNumber, format uint32, payload buffers.S
 	}
 }
 
-// Forget settles the deliveries of a link that Loopback has attached, after its detach. Its peer hears no more outcomes.
+// Forget settles the deliveries of a link that Loopback has attached, after its detach. Its LoopbackPeer gets no more
+// outcomes.
 func (e *Endpoint) Forget() { e.session.received.All(lostAll) }

@@ -7,17 +7,18 @@ import "sluice/amqp"
 // the window and count against the connection's overflow instead, until that is full too.
 
 const (
-	// maxOverflow is the most overflow of a connection in bytes: a first credit of messages of 2 MiB.
+	// maxOverflow is the maximum overflow of a connection in bytes: enough for a first credit of messages of 2 MiB.
 	maxOverflow = 512 << 20
-	// streamOverflow is how far one message makes the overflow grow. Credit bounds the number of messages, but
-	// nothing bounds a stream, which would always take all that there is.
+	// streamOverflow is the limit of the overflow, in bytes, while a paused link is receiving a message that is larger than
+	// this. Credit bounds the number of messages, but nothing bounds the size of a streamed message, which would always
+	// fill the whole overflow.
 	streamOverflow = 32 << 20
 	// waitingFrameCost is about how many bytes a waiting frame takes besides its payload.
 	waitingFrameCost = 256
 )
 
-// Backlog counts frames and their payload bytes that a link keeps in stage one. Negative
-// numbers take them off again, before the link calls Pulled.
+// Backlog counts frames, and their payload bytes, that a link has received and keeps without pulling them. The link
+// subtracts them again with negative numbers before it calls Pulled.
 func (s *Session) Backlog(frames int, bytes int64) {
 	s.backlog += bytes + int64(frames)*waitingFrameCost
 	if s.overflow > s.backlog {
@@ -45,7 +46,8 @@ func (s *Session) spill() {
 	}
 }
 
-// moveToOverflow moves waiting frames there once they take half of the window.
+// moveToOverflow moves waiting frames to the overflow once they take half of the window, if the session has several
+// incoming links. It reports whether it has moved any.
 func (s *Session) moveToOverflow() (moved bool) {
 	if s.incomingLinks < 2 || 2*s.occupied() < int64(s.window) {
 		return false
@@ -79,7 +81,8 @@ func (s *Session) Overflow() (bytes int64, needsMemory bool) {
 	return s.conn.overflow, s.conn.overflow < s.overflowLimit()
 }
 
-// spillAgain tries the sessions that found no room. No frame may come that would do so.
+// spillAgain retries the sessions that found no room in the overflow. They may receive no further frame that would trigger
+// a retry.
 func (c *Conn) spillAgain() {
 	if c.spillDue {
 		c.spillDue = false
@@ -90,7 +93,7 @@ func (c *Conn) spillAgain() {
 	}
 }
 
-// awaitOverflow has a Tight holder wait for memory if a full window cannot spill. Such a session asks for
+// awaitOverflow marks a Tight holder as waiting for memory if the window is full and cannot spill. Such a session grants
 // neither window nor credit, so nothing else would show that the peer is throttled.
 func (s *Session) awaitOverflow() {
 	if _, needsMemory := s.Overflow(); needsMemory && s.incomingLinks > 1 && s.Full() {
@@ -116,8 +119,8 @@ func (e *Endpoint) countLink(n int) {
 	}
 }
 
-// Crowded tells whether paused links have filled both window and overflow, so that another link of
-// the session cannot send either.
+// Crowded reports whether paused links have filled both window and overflow, so that another link of the session cannot
+// send either.
 func (s *Session) Crowded() bool {
 	return (s.Full() || s.overflowAtQuota()) && s.incomingLinks > len(s.backlogged)
 }

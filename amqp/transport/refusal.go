@@ -5,14 +5,14 @@ import (
 	"sluice/amqp/frames"
 )
 
-// A Refusal is an error with which this end answers the peer's attach or messages, or ends a link or session because
-// of what the peer has sent. Handler.Closed reports the errors of the connection itself.
+// A Refusal is an error with which this end answers the peer's attach or messages, or ends a link or session because of the
+// peer's input. Handler.Closed reports the errors of the connection itself.
 type Refusal struct {
 	Err      *amqp.Error
-	Attach   *frames.Attach // nil unless it is refused
+	Attach   *frames.Attach // the refused attach; nil for other refusals
 	Link     Link           // nil if there is none
-	Messages int            // how many are rejected
-	To       string         // their address, if the link has none
+	Messages int            // number of rejected messages
+	To       string         // the address of those messages, if the link has none
 	Idle     bool           // the connection is closed as idle while the peer holds messages of Link
 }
 

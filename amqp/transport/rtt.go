@@ -8,31 +8,32 @@ import (
 	"sluice/buffers"
 )
 
-// AMQP has no ping that every peer answers, and the kernel knows only the distance to the nearest
-// proxy. But a peer cannot answer a begin, or use new credit or window, before it has heard of them.
-// Each such delay is an upper bound of the round-trip time, and is exact when the peer was waiting,
-// which is when windows have to grow. The estimate is their minimum, and counts once such a sample has
-// confirmed it: a local peer that takes its time must not pass for a distant one.
+// AMQP has no ping that every peer answers, and the kernel knows only the distance to the nearest proxy. But a peer cannot
+// answer a begin, or use new credit or window, before it has received them. Each such delay is an upper bound of the
+// round-trip time, and is exact when the peer was waiting, which is when windows have to grow. The estimate is the minimum
+// of these samples, and is used only after an exact sample has confirmed it: a slow local peer must not be mistaken for a
+// distant one.
 
 const (
 	// maxRTT is the longest sample that counts. A longer one is taken for a peer with nothing to send.
 	maxRTT = int64(3 * time.Second)
 	// slowSamples is how many samples in a row must show a longer path before the estimate rises.
 	slowSamples = 4
-	// blockedShare divides a sample to give the pause at the old limit that shows a waiting peer.
+	// blockedShare decides whether a sample is exact: no transfer may have arrived during its last 1/blockedShare. Such a
+	// pause shows that the peer was waiting at the old limit.
 	blockedShare = 10
 )
 
 // rttEstimate is the minimum round-trip time of a connection, in nanoseconds.
 type rttEstimate struct {
 	minimum   int64
-	lowest    int64        // that the minimum has ever been
-	confirmed atomic.Int64 // the same; 0 until an exact sample has come close to it
-	arrival   int64        // of the latest batch of transfers
-	silence   int64        // before that batch
+	lowest    int64        // the lowest value that minimum has ever had
+	confirmed atomic.Int64 // a copy of minimum; 0 until an exact sample has come close to it
+	arrival   int64        // when the latest batch of transfers arrived
+	silence   int64        // the time without transfers before that batch
 	slow      int          // samples in a row that show a longer path
-	slowMin   int64        // the least of them
-	onShort   func()       // see OnShortRTT
+	slowMin   int64        // the smallest of those samples
+	onShort   func()       // called when the RTT falls below buffers.LongRTT
 }
 
 func (e *rttEstimate) arrived(now int64) {
@@ -41,8 +42,8 @@ func (e *rttEstimate) arrived(now int64) {
 	}
 }
 
-// add takes a sample. Queueing must not raise the estimate, so only those can during which the
-// connection was mostly silent.
+// add records a sample. Queueing must not raise the estimate, so a sample can raise it only if the connection was mostly
+// silent while the sample was taken.
 func (e *rttEstimate) add(sample int64, exact, silent bool) {
 	switch old := e.minimum; {
 	case sample > maxRTT:
@@ -75,22 +76,22 @@ func (e *rttEstimate) confirm() {
 	}
 }
 
-// OnShortRTT has f called under the connection's lock whenever RTT falls below buffers.LongRTT.
+// OnShortRTT registers f to be called under the connection's lock whenever RTT falls below buffers.LongRTT.
 func (c *Conn) OnShortRTT(f func()) { c.rtt.onShort = f }
 
 // RTT is the minimum round-trip time to the peer in nanoseconds; 0 while it is unknown. It may be
 // called from any goroutine.
 func (c *Conn) RTT() int64 { return c.rtt.confirmed.Load() }
 
-// SampleRTT reports how many nanoseconds the peer took to answer something.
+// SampleRTT records an exact RTT sample: the nanoseconds that the peer took to answer a frame.
 func (c *Conn) SampleRTT(sample int64) { c.rtt.add(sample, true, false) }
 
 // A grantProbe times one grant of credit or window, until the first transfer that needed it.
 type grantProbe struct {
-	sent  int64  // 0 while no grant is timed
+	sent  int64  // when the timed grant was sent; 0 while no grant is timed
 	last  int64  // when the latest transfer arrived
 	mark  uint32 // the limit before that grant
-	limit uint32 // the highest that the peer has been sent
+	limit uint32 // the highest limit that the peer has been sent
 }
 
 // announce notes that a flow with this limit is being sent.

@@ -43,7 +43,7 @@ type candidate struct {
 // network is the bottleneck.
 func (c *Conn) Pace(burst int, throttled bool) { c.burst, c.throttled = burst, throttled && burst > 0 }
 
-// Throttled tells whether the network is the bottleneck.
+// Throttled reports whether the network is the bottleneck.
 func (c *Conn) Throttled() bool { return c.throttled }
 
 // PayloadLimit is the largest payload of a transfer frame that does not hold up other links.

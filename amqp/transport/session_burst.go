@@ -2,9 +2,9 @@ package transport
 
 import "sluice/amqp"
 
-// AllowBurst lets a distant peer begin with so many frames. The initial window assumes the largest
-// frames, so a first burst of small ones would wait a round trip for the window to adapt. A window
-// that is configured, or reduced for lack of memory, stays as it is.
+// AllowBurst raises the initial incoming-window of a distant peer to the given number of frames. The initial window assumes
+// the largest frames, so a first burst of small ones would wait a round trip for the window to adapt. A window that is
+// configured, or reduced for lack of memory, stays as it is.
 func (s *Session) AllowBurst(frames int) {
 	c, limit := s.conn, s.nextIncomingID+amqp.TransferNumber(frames)
 	if c.cfg.TuneWindows && s.most == 0 && !s.anyDelivery && s.state == sessionMapped &&
@@ -15,6 +15,6 @@ func (s *Session) AllowBurst(frames int) {
 	}
 }
 
-// expectsBursts tells whether the peer is a distant sluice router. It streams in frames of half the
-// largest size, so a window sized for the largest would cost a burst a round trip.
+// expectsBursts reports whether the peer is a distant sluice router. Such a router streams in frames of half the largest
+// size, so a window sized for the largest frames would delay a burst by a round trip.
 func (c *Conn) expectsBursts() bool { return c.ping.active() && c.cfg.TuneWindows && c.Distant() }

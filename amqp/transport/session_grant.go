@@ -2,9 +2,9 @@ package transport
 
 import "sluice/amqp"
 
-// A peer may use its incoming-window at any time, so the window pool stays charged for a grown one
-// until it has been used or revoked. Only a peer that is pinged, which is a sluice router, has its
-// window revoked: client libraries mishandle a lower limit that crosses their transfers.
+// A peer may use its incoming-window at any time, so the window pool stays charged for a grown window until it has been
+// used or revoked. Only a peer that is pinged, which is a sluice router, has its window revoked: client libraries mishandle
+// a lower limit that crosses their transfers.
 
 // confirmingPings is how many answers to pings show that the peer has seen a flow. The first may
 // belong to a ping that was sent before it.
@@ -12,16 +12,16 @@ const confirmingPings = 2
 
 // A grownGrant is the part of a session's incoming-window that exceeds its budget.
 type grownGrant struct {
-	paid      int64  // the most bytes that the pool is charged for it
+	paid      int64  // the maximum bytes that the window pool is charged for the grant
 	revoked   uint32 // frames beyond the limit that the peer had been granted, and that are still accepted
-	pings     uint8  // answers to go until none of those can be in flight
+	pings     uint8  // ping answers still needed until no revoked frame can be in flight
 	revokeDue bool
 }
 
 // unused is the number of frames that the peer has been granted and that have not arrived.
 func (in *incoming) unused() int64 { return int64(in.limit.Sub(in.nextIncomingID)) }
 
-// excess is by how many bytes stage one would exceed the budget if the peer used its whole window.
+// excess returns by how many bytes the waiting frames would exceed the budget if the peer used its whole window.
 func (in *incoming) excess() int64 {
 	frames := in.unused()
 	if in.grant.pings > 0 {
@@ -55,7 +55,7 @@ func (s *Session) updateLimit() {
 	}
 }
 
-// useRevoked admits a frame beyond the limit, if the peer may have sent it before that was lowered.
+// useRevoked admits a frame beyond the limit, if the peer may have sent it before the limit was lowered.
 func (in *incoming) useRevoked() bool {
 	if in.grant.revoked == 0 {
 		return false
@@ -65,8 +65,8 @@ func (in *incoming) useRevoked() bool {
 	return true
 }
 
-// reviewGrant revokes a window that has shrunk to less than half of its growth. It is called
-// for each answer to a ping.
+// reviewGrant revokes unused window if the peer still has more than twice the growth that the session now needs. It is
+// called for each answer to a ping.
 func (s *Session) reviewGrant() {
 	g := &s.grant
 	if g.pings > 0 {

@@ -6,17 +6,18 @@ import (
 	"time"
 )
 
-// Rationing is the last resort against a router that fills the memory although it has been told to hold back, or that
-// cannot be told. Its sessions get no more window. But two such routers would wait for each other, so about every second
-// Conn.Relieve lets each session have one, and of those that carry streams the one that has waited longest.
+// Rationing is the last resort against a peer router that fills the memory although it has been asked to hold back, or that
+// cannot be asked. Its sessions get no more incoming-window. But two such routers would wait for each other, so about once
+// a second Conn.Relieve grants each session one window, called a ration. Of the sessions that carry streamed messages, only
+// the session that has waited longest gets a ration.
 
 // rationInterval is the least time between two rations.
 const rationInterval = int64(900 * time.Millisecond)
 
 // A ration is the state of one session.
 type ration struct {
-	waitsSince int64 // for a window, by clock.Now; 0 if it does not
-	granted    bool  // it may have one
+	waitsSince int64 // when the session began to wait for a window, by clock.Now; 0 if it is not waiting
+	granted    bool  // the session may open one window despite rationing
 }
 
 // rationed reports whether there is no memory for another window of the session.
@@ -49,7 +50,8 @@ func (s *Session) takeWindow() bool {
 // Withholding reports whether a window has been withheld since the last Relieve. It needs no lock.
 func (c *Conn) Withholding() bool { return c.withholding.Load() }
 
-// reopenWithheld retries the windows that have been withheld, those first that have waited longest.
+// reopenWithheld retries the sessions whose windows have been withheld, longest waiting first, and grants the rations that
+// are due.
 func (c *Conn) reopenWithheld() {
 	if !c.withholding.Swap(false) {
 		return
@@ -80,7 +82,7 @@ func (c *Conn) reopenWithheld() {
 	}
 }
 
-// revokeIdleWindow takes back what a sluice router does not use between two streams.
+// revokeIdleWindow takes back the window that a peer sluice router leaves unused between two streamed messages.
 func (s *Session) revokeIdleWindow() {
 	if s.anyDelivery && !s.inDelivery && s.carriesStreams() && s.conn.ping.active() && s.unused() > minStreamWindow {
 		s.window, s.largest, s.grant.revokeDue = minStreamWindow, 0, true

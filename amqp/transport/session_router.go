@@ -2,13 +2,14 @@ package transport
 
 import "math"
 
-// The session windows of another router while memory is short. Its socket is always read.
+// This file limits the session windows of a peer router while memory is short. A router's socket is always read, so pausing
+// reads cannot limit its memory.
 
-// minRouterWindow is the least that routerRoom leaves for a session, in bytes.
+// minRouterWindow is the smallest result of routerRoom, in bytes.
 const minRouterWindow = 32 << 10
 
-// routerRoom is the most bytes for a session's window, before growth, if the peer is a router. It is always read from, so
-// its sessions may all be filled at once.
+// routerRoom returns the maximum bytes for a session's window, before growth, if the peer is a router. A router's socket is
+// always read, so its sessions may all be filled at once.
 func (c *Conn) routerRoom() int64 {
 	if !c.cfg.Holder.Router() {
 		return math.MaxInt64
@@ -16,35 +17,35 @@ func (c *Conn) routerRoom() int64 {
 	return max(c.cfg.Holder.Room()/int64(c.channels.Load()+1), minRouterWindow)
 }
 
-// sharedByRouter reports whether another router sends to many addresses on the session. A small window would
-// delay the messages of all its clients, and none of them would stay away.
+// sharedByRouter reports whether another router sends to many addresses on the session. A small window would delay the
+// messages of all that router's clients, without keeping any of them from sending.
 func (in *incoming) sharedByRouter() bool {
 	return in.holder.Router() && (in.shared || in.incomingLinks > 1)
 }
 
-// sharedWindowShare divides the limit of the pool to give the least window of such a session.
+// sharedWindowShare divides the limit of the pool to give the minimum window of a session that is sharedByRouter.
 const sharedWindowShare = 12
 
 // MarkShared says that one link of the session serves many addresses or clients.
 func (s *Session) MarkShared() { s.shared = true }
 
-// MarkStreams says that the link of the session is for one large message after the other.
+// MarkStreams says that the session's link carries streamed messages: large messages, one after the other.
 func (s *Session) MarkStreams() {
 	s.forStreams = true
 	s.commitWindow()
 }
 
-// carriesStreams reports whether another router has begun the session for the large messages of one link, or may have. There
-// may be thousands of those, and each is about to fill its window, so their windows count as committed memory. The
-// session of a routed link counts only while it brings a message or is paused.
+// carriesStreams reports whether another router has begun the session for the large messages of one link, or may have done
+// so. There may be thousands of such sessions, and each is about to fill its window, so their windows count as committed
+// memory. The session of a routed link counts only while it is receiving a message or is paused.
 func (in *incoming) carriesStreams() bool {
 	return in.byPeer && in.holder.Router() && !in.sharedByRouter() && (in.forStreams || !in.anyLink || in.inDelivery || in.backlog > 0)
 }
 
-// commitStep is the precision of that count, in bytes.
+// commitStep is the granularity in which committed memory is counted, in bytes.
 const commitStep = 32 << 10
 
-// commitWindow brings the count up to date.
+// commitWindow updates the holder's committed memory: the unused window of the session counts if it carries streams.
 func (s *Session) commitWindow() {
 	var n int64
 	if s.carriesStreams() && !s.Ended() {
@@ -56,11 +57,12 @@ func (s *Session) commitWindow() {
 	}
 }
 
-// newStreamShare divides the limit of the pool to give the memory that streams leave alone until they have proved to flow.
+// newStreamShare divides the limit of the pool to give a margin of memory that a stream's session may not commit until a
+// large message is actually flowing on it.
 const newStreamShare = 6
 
-// overcommits reports whether there is no memory for another window of a stream. Windows that have been granted are
-// renewed while little of what came is still here.
+// overcommits reports whether there is no memory for another window of a stream's session. A session that has already
+// received a delivery still gets its window renewed while the peer holds little memory.
 func (s *Session) overcommits() bool {
 	h, margin := s.holder, s.holder.Pool().Limit()/newStreamShare
 	if s.streaming.active {
@@ -69,8 +71,9 @@ func (s *Session) overcommits() bool {
 	return h.Overcommitted(margin) && (!s.anyDelivery || h.Throttle())
 }
 
-// overruns reports whether the peer has much of a memory that is exhausted. If it heeds no limits, it is enough that it has
-// nearly all: nothing else would stop it, and giving up its messages takes memory too.
+// overruns reports whether the peer is Tight while the pool is exhausted. For a peer that ignores requests to hold back, it
+// is enough that it holds seven eighths of the limit: nothing else would stop it, and dropping its messages takes memory
+// too.
 func (c *Conn) overruns() bool {
 	h := c.cfg.Holder
 	return h.Tight() && (h.Pool().Exhausted() || !c.HeedsLimits && h.Held() > h.Pool().Limit()/8*7)
@@ -79,8 +82,8 @@ func (c *Conn) overruns() bool {
 // minStreamWindow is the smallest window of a stream's session, in frames.
 const minStreamWindow = 2
 
-// leastFrames is the smallest window. Streams get fewer frames than other sessions while their router is short of memory,
-// or would be if they all used their windows at once.
+// leastFrames returns the minimum window in frames. The sessions of streams get fewer frames than other sessions while
+// memory is short, or would be short if they all used their windows at once.
 func (in *incoming) leastFrames() int64 {
 	if !in.carriesStreams() || in.streaming.active {
 		return minWindow

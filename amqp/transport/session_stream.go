@@ -6,33 +6,35 @@ import (
 	"sluice/buffers"
 )
 
-// A stream that stalls leaves a whole session window in memory, since the peer may use all that it has been granted.
-// A client that is near needs far less than the budget to keep sending, so it gets less while it streams.
+// A streamed message that stalls leaves a whole session window in memory, since the peer may use all the window that it has
+// been granted. A nearby client needs far less than the budget to keep sending, so it gets less while it streams.
 //
 // But a busy client looks distant while its window is large: the samples of the round-trip time include the queue that
 // the window allows, and the window then grows to match. So, like BBR's ProbeRTT, a session begins its first stream with
 // the small window, unless the peer is clearly far away.
 
 const (
-	// streamWindow is the least that the window is cut to, in bytes: the default budget of a link. Larger messages count as streams.
+	// streamWindow is the minimum to which the window is cut, in bytes: the default budget of a link. Larger messages count
+	// as streams.
 	streamWindow = 1 << 20
 	// streamTrips is how many round trips the cut window covers at the recent throughput, which is averaged over rateTime.
 	streamTrips = 4
 	rateTime    = int64(50 * time.Millisecond)
-	// farRTT is the round-trip time that the load on a near client does not explain.
+	// farRTT is the round-trip time from which a peer is clearly distant, because load on a nearby client cannot explain
+	// it.
 	farRTT = int64(50 * time.Millisecond)
 	// probeTime is how long a session has the small window in order to measure the round-trip time.
 	probeTime = int64(250 * time.Millisecond)
 )
 
-// streaming is what a session knows of the streams that its peer sends.
+// streaming is a session's state for the streamed messages that its peer sends.
 type streaming struct {
-	active   bool  // the current or previous message of the latest link is one
+	active   bool  // the current or previous message of the latest link is a stream
 	probeEnd int64 // by clock.Now; 0 before the probe
 
 	since  int64 // when the throughput was last computed
-	bytes  int64 // that have arrived since then
-	window int64 // in bytes, for that throughput
+	bytes  int64 // payload bytes that have arrived since then
+	window int64 // the window that this throughput needs, in bytes
 }
 
 // countTransfer adds a transfer with so many bytes of payload to the size of its message.
@@ -56,7 +58,7 @@ func (s *Session) streamsNearby() bool {
 	return 0 < rtt && rtt < farRTT && !s.holder.Router()
 }
 
-// streamRoom cuts the number of frames that the peer may have a window for.
+// streamRoom reduces room, the number of frames that the peer may be granted, while a nearby client is streaming.
 func (s *Session) streamRoom(room int64) int64 {
 	if !s.streamsNearby() {
 		return room

@@ -7,18 +7,17 @@ import (
 	"sluice/buffers"
 )
 
-// Distant tells whether the peer is far enough away for windows to grow. It may be called from
-// any goroutine.
+// Distant reports whether the peer is far enough away for windows to grow. It may be called from any goroutine.
 func (c *Conn) Distant() bool { return c.RTT() >= buffers.LocalRTT }
 
-// TopUpDue tells whether credit or a window of which so much is left is worth a flow. That is when
-// half has been used, or a quarter for a distant peer, who would otherwise get to use little more
-// than half in a round trip.
+// TopUpDue reports whether credit or a window is worth renewing with a flow, given its full size and the part that is left.
+// That is when half has been used, or a quarter for a distant peer, which could otherwise use little more than half in a
+// round trip.
 func (c *Conn) TopUpDue(left, window int64) bool {
 	return 2*left <= window || 4*left <= 3*window && c.Distant()
 }
 
-// topUpDue is TopUpDue for the session window. One that the pool cannot pay more for is renewed in
+// topUpDue is TopUpDue for the session window. A window that cannot grow because the window pool is used up is renewed in
 // small steps, so that nearly all of it is in flight.
 func (s *Session) topUpDue(left, room int64) bool {
 	return s.conn.TopUpDue(left, room) || s.tuned.Starved(s.conn.Now) && 16*left <= 15*room
@@ -27,10 +26,10 @@ func (s *Session) topUpDue(left, room int64) bool {
 // base is the budget without growth: less than configured where memory is short.
 func (in *incoming) base() int64 { return min(int64(in.budget), in.holder.Promise()) }
 
-// frameCost is what a frame of this size takes of the budget.
+// frameCost returns how many bytes of the budget a frame of this size takes.
 func (in *incoming) frameCost(size int) int64 { return int64(max(size, in.budget/budgetFrames)) }
 
-// tune reports the frames that links have pulled since the last call.
+// tune reports the frames that links have pulled since the last call to the adaptive window, which grows with them.
 func (s *Session) tune() {
 	c, pulled := s.conn, s.nextIncomingID-amqp.TransferNumber(s.waiting)
 	n := int64(pulled.Sub(s.pulled))
@@ -43,7 +42,7 @@ func (s *Session) tune() {
 	s.holdGrowth()
 }
 
-// mostFrames bounds the window that small frames and growth lead to.
+// mostFrames returns the maximum window in frames, however small the frames are and however far the budget has grown.
 func (in *incoming) mostFrames() uint32 {
 	if in.most != 0 {
 		return min(in.most, grownFrames)
@@ -51,8 +50,8 @@ func (in *incoming) mostFrames() uint32 {
 	return grownFrames
 }
 
-// LinkBounds are the bounds for the byte window of a link of the session, whose budget is so many
-// bytes. What a link gets beyond its budget waits in stage one, which the session has paid for. The
+// LinkBounds returns the bounds for the byte window of a link of the session, given the link's budget in bytes. Bytes that
+// a link receives beyond its budget wait in its Backlog, for which the session has already charged the window pool. The
 // limit leaves room for an estimate of the message size that is too high.
 func (s *Session) LinkBounds(budget int64) buffers.WindowBounds {
 	budget = min(budget, s.conn.cfg.Holder.Promise()/int64(max(s.conn.links, 1)))

@@ -21,7 +21,7 @@ func (b Bottleneck) String() string {
 	return [...]string{"none", "link-credit", "session-window", "network", "memory-pool"}[b]
 }
 
-// Limited is a Link that knows what holds it back.
+// Limited is a Link that can report its own bottleneck.
 type Limited interface{ Bottleneck(now int64) Bottleneck }
 
 // A FlowStatus is a snapshot of a connection's flow control.
@@ -50,14 +50,15 @@ func (c *Conn) Unblock(since, now int64) {
 // Saturated reports whether a write is blocked, or writes have been blocked for most of the last second or so.
 func (c *Conn) Saturated(now int64) bool { return c.Blocked.Load() || c.blocked.share(now) > 0.5 }
 
-// FlowStatus visits every session and link. Now is the time by clock.Now.
+// FlowStatus returns a snapshot of the connection's flow control, for which it visits every session and link. The time now
+// is by clock.Now.
 func (c *Conn) FlowStatus(now int64) FlowStatus {
 	st := c.SessionFlowStatus(now)
 	c.Sessions(func(s *Session) { s.Links(func(l Link) { st.AddLink(l, now) }) })
 	return st
 }
 
-// AddLink adds what holds a link back.
+// AddLink includes the bottleneck of l in the status.
 func (st *FlowStatus) AddLink(l Link, now int64) {
 	if l, ok := l.(Limited); ok {
 		st.Bottleneck = max(st.Bottleneck, l.Bottleneck(now))

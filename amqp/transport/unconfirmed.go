@@ -26,7 +26,7 @@ func (c *OutgoingCredit) confirm(received amqp.SequenceNo) {
 	c.unconfirmed.count = min(c.unconfirmed.count, max(c.DeliveryCount.Sub(received), 0))
 }
 
-// LostWith returns how many of those deliveries may have been lost with conn: none if it was closed
+// LostWith returns how many of the unconfirmed pre-settled deliveries may have been lost with conn: none if it was closed
 // while it still worked.
 func (c *OutgoingCredit) LostWith(conn *Conn) int {
 	heard, answered := conn.LastRead(), conn.ping.answered

@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 )
 
-// A Recorder counts and logs the contained errors of one router. A nil Recorder contains nothing: it panics.
+// A Recorder counts and logs the internal errors that one router has contained. With a nil Recorder, every error panics.
 type Recorder struct {
-	// Log is called under any lock.
+	// Log may be called under any lock.
 	Log func(cause string, stack []byte)
-	// Strict makes each error a panic after all, so that no test overlooks one.
+	// Strict turns every error into a panic, so that no test overlooks one.
 	Strict atomic.Bool
 
 	count atomic.Uint64
@@ -35,8 +35,8 @@ func (r *Recorder) Report(cause string) {
 	r.Log(cause, debug.Stack())
 }
 
-// Guard calls f, and reports whether it has returned. A panic is recorded if it has passed only through f itself,
-// the packages of the scope, and libraries. Any other panic ends the process.
+// Guard calls f, and reports whether f has returned normally. A panic is recovered and recorded if it has passed only
+// through f itself, the packages of the scope, and libraries. Any other panic ends the process.
 func (r *Recorder) Guard(scope Scope, f func()) (returned bool) {
 	if r != nil {
 		defer func() {
@@ -61,7 +61,7 @@ func Escalate() {
 	}
 }
 
-// crash ends the process from a goroutine in which nobody can recover.
+// crash ends the process by panicking in a new goroutine, where no caller can recover.
 func crash(cause any) {
 	text := fmt.Sprintf("%v\n\n%s", cause, debug.Stack())
 	go func() { panic(text) }()
@@ -74,7 +74,8 @@ const (
 	maxFrames = 1024
 )
 
-// confinesPanic inspects the stack of a goroutine that is panicking, from the panic up to the innermost Guard.
+// confinesPanic reports whether the current panic has stayed within the scope. It inspects the stack of the panicking
+// goroutine, from the panic up to the innermost Guard.
 func (s Scope) confinesPanic() bool {
 	pcs := make([]uintptr, maxFrames)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(0, pcs)])

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A Scope lists the packages in which a panic leaves nothing shared half changed, during one kind of work.
+// A Scope lists, for one kind of work, the packages in which a panic cannot leave shared state half changed.
 type Scope []string
 
 var codecs = Scope{"amqp", "amqp/encoding", "amqp/frames", "amqp/messaging"}

@@ -4,5 +4,5 @@ package lock
 
 import "sync"
 
-// A Mutex is a field of Owner. Under the build tag "poison" it checks the lock order.
+// A Mutex is a mutex that is a field of the type Owner. Under the build tag "poison" it checks the lock order.
 type Mutex[Owner any] = sync.Mutex

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// maxLeaf is the most values that a change of a bag copies, unless they are equal.
+// maxLeaf is the maximum number of values in a leaf, unless they are equal. It bounds how many values a change of a bag
+// copies.
 const maxLeaf = 32
 
 // A bag is a persistent multiset: a change copies one path and leaves the old
@@ -78,7 +79,7 @@ func (b *bag[V]) appendTo(list []V) []V {
 	return append(list, b.values...)
 }
 
-// each calls yield until it returns false, and reports whether it never did.
+// each calls yield for each value, and stops if yield returns false. It reports whether it has reached the end.
 func (b *bag[V]) each(yield func(V) bool) bool {
 	if b.children != nil {
 		for i := range b.children {

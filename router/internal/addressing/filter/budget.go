@@ -8,7 +8,7 @@ type budget struct {
 	limited bool
 }
 
-// Limit lets filters spend so many more steps. Beyond that they are Postponed.
+// Limit allows filters to spend the given number of further steps. Beyond that their result is Postponed.
 func (b *budget) Limit(steps int) { b.limit, b.limited = b.spent+steps, true }
 
 // Unlimit ends the limit.
@@ -20,7 +20,7 @@ func (b *budget) Spent() int { return b.spent }
 // Exhausted reports whether work has been left undone because of the limit.
 func (b *budget) Exhausted() bool { return b.limited && b.spent > b.limit }
 
-// spend counts work that is about to be done, and reports whether it may be.
+// spend counts the steps of work that is about to be done, and reports whether the limit allows it.
 func (b *budget) spend(steps int) bool {
 	b.spent += steps
 	return !b.Exhausted()
@@ -34,8 +34,8 @@ func (b *budget) left(wanted int) int {
 	return max(min(b.limit-b.spent, wanted), 0)
 }
 
-// CompileSteps estimates the work of compiling and indexing so many bytes of filters, given the result. An
-// error may have been found at the very end.
+// CompileSteps estimates the steps needed to compile and index filters with the given length in bytes, whose result was f
+// or err. An error counts as the worst case, because it may have been found at the very end.
 func CompileSteps(bytes int, f *Filter, err *Error) int {
 	const stepsPerByte, worstStepsPerByte = 16, 128
 	if bytes = min(bytes, MaxLength); err != nil {

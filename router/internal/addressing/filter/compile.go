@@ -43,11 +43,11 @@ func (f form) tooLong(n int) *Error {
 	return f.overLimit("it has %d bytes; the limit for all filters of a link is %d", n, MaxLength)
 }
 
-// A Request is what the filter set of a source asks for.
+// A Request is the compiled filter set of a source.
 type Request struct {
 	Filter  *Filter // the conjunction of its entries
 	NoLocal bool
-	Mistake *Mistake // in an expression; nil if none is likely
+	Mistake *Mistake // a likely mistake in an expression; nil if there is none
 	Echo    []byte   // the entries that were understood, as an encoded map; nil if none
 
 	// For addresses that apply no filters. These are set even if Compile fails.
@@ -55,8 +55,8 @@ type Request struct {
 	EchoBlank []byte // like Echo, with only the blank selectors
 }
 
-// Compile compiles the encoded filter set of a source, which may be nil. It goes
-// by descriptors, since keys differ by client, and skips those it does not know.
+// Compile compiles the encoded filter set of a source, which may be nil. It identifies entries by their descriptors, since
+// keys differ by client, and skips entries with unknown descriptors.
 func Compile(filterSet []byte) (Request, *Error) {
 	var r Request
 	if len(filterSet) == 0 {
@@ -200,7 +200,7 @@ type compiler struct {
 	length  int
 	err     *Error
 
-	fromClient bool // not from a Key, which must stay as it is
+	fromClient bool // the filters come from a client; those from a Key must not be rewritten
 }
 
 func (c *compiler) add(f form, raw []byte) {

@@ -1,13 +1,14 @@
 package filter
 
-// A Cursor is Set.Match for one message, one filter at a time. The zero Cursor is done.
+// A Cursor does the work of Set.Match for one message, one filter at a time. The zero Cursor is done.
 type Cursor[T comparable] struct {
 	groups []*group
 	next   int
 }
 
-// Add includes the filters of s that may match m, and appends the members that have none. It indexes the sections
-// that those filters read, so that none of them pays for the others. M must have no limit.
+// Add adds the filters of s that may match m to the cursor, and appends the members without a filter to matched. It indexes
+// the message sections that those filters read in advance, so that no single filter is charged for that. The budget of m
+// must have no limit.
 func (c *Cursor[T]) Add(s *Set[T], m *Message, matched []T) []T {
 	if s == nil {
 		return matched
@@ -44,8 +45,8 @@ func (c *Cursor[T]) Next(m *Message, members []T) ([]T, Result) {
 // Charge counts steps for the filter that was evaluated last.
 func (c *Cursor[T]) Charge(steps int) { c.groups[c.next-1].steps.Add(int64(steps)) }
 
-// TakeSteps reports what has been charged since the last call, to s or another version of it. Members with
-// equal filters share the steps.
+// TakeSteps reports the steps that have been charged since the last call, to s or another version of it. Members with equal
+// filters share the steps.
 func (s *Set[T]) TakeSteps(report func(member T, steps float64)) {
 	if s == nil {
 		return

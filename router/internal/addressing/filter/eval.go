@@ -27,7 +27,7 @@ const (
 	opOr
 	opNot
 	opIsNull
-	opPresent // see Message.exists
+	opPresent // the field or application property exists (Message.exists)
 	opLike
 	opIn
 	opEqual
@@ -45,7 +45,7 @@ type node struct {
 	field    field
 	operator byte // + - * / %, in an argument of opArithmetic
 	sql      bool // follow AMQP SQL where it differs from JMS
-	kind     kind // of opArithmetic; see staticKind
+	kind     kind // the static type of an opArithmetic (staticKind)
 	value    value
 	args     []*node
 	pattern  pattern

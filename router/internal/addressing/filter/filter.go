@@ -29,7 +29,7 @@ const (
 	Postponed // abandoned at the end of the budget (Message.Limit)
 )
 
-// Upper estimates of what a filter, and each of its constants, take in a Set.
+// Upper estimates of the bytes that a filter, and each of its constants, take in a Set.
 const (
 	setOverhead   = 512
 	indexOverhead = 176
@@ -48,7 +48,7 @@ func newFilter(clauses []clause) *Filter {
 	return f
 }
 
-// survey records what n reads and how much memory it takes.
+// survey records in f which sections the expression n reads, whether it depends on time, and how much memory it takes.
 func (f *Filter) survey(n *node) {
 	f.size += int(unsafe.Sizeof(*n)) + cap(n.value.bytes) + cap(n.args)*int(unsafe.Sizeof(n)) + cap(n.pattern)*int(unsafe.Sizeof(segment{}))
 	for _, s := range n.pattern {
@@ -107,7 +107,7 @@ func (f *Filter) String() string {
 	return f.text
 }
 
-// Size estimates the bytes of memory that f takes, its place in a Set included.
+// Size estimates the bytes of memory that f takes, including its entries in a Set.
 func (f *Filter) Size() int {
 	if f == nil {
 		return 0
@@ -119,8 +119,7 @@ func (f *Filter) Size() int {
 // so that another router could get a different result for the same message.
 func (f *Filter) UsesTime() bool { return f != nil && f.usesTime }
 
-// Portable reports whether every release with filters can Decode the Key of f. The
-// first one refuses names in double quotes, most functions, and string constants
-// in sums. It ignores a summary that has such a filter,
-// which is safe, but it would ignore a shared subscription too.
+// Portable reports whether every release with filters can Decode the Key of f. The first such release refuses names in
+// double quotes, most functions, and string constants in sums. It ignores a summary that has such a filter, which is safe,
+// but it would ignore a shared subscription too.
 func (f *Filter) Portable() bool { return f == nil || !f.extended }

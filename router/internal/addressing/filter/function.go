@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// stringFunctions are those of AMQP SQL, with the number of integers that follow the string.
+// stringFunctions are the string functions of AMQP SQL, each with the number of integer arguments that follow the string.
 var stringFunctions = map[string]struct {
 	op       op
 	integers int
@@ -73,7 +73,8 @@ func (p *parser) date() *node {
 	return constant(value{})
 }
 
-// count converts an integer that is not negative. No string is as long as the highest result.
+// count converts a non-negative integer to an int. It caps the result at MaxSteps, which is longer than any string that a
+// filter can process.
 func (v *value) count() (n int, ok bool) {
 	return int(min(v.bits, MaxSteps)), v.kind == kindUlong || (v.kind == kindInt || v.kind == kindLong) && int64(v.bits) >= 0
 }
@@ -177,7 +178,8 @@ func (n *node) sumKind() kind {
 	return k
 }
 
-// checkOperands requires numbers of a chain of arithmetic operators, or else strings. at has the first token of each.
+// checkOperands checks that the operands of a chain of arithmetic operators are numbers, or strings if the chain is a
+// concatenation. The slice at has the first token of each operand.
 func (p *parser) checkOperands(n *node, at []token) {
 	require := p.requireNumber
 	if n.kind = n.sumKind(); n.kind == kindString {
@@ -188,8 +190,9 @@ func (p *parser) checkOperands(n *node, at []token) {
 	}
 }
 
-// markConcatenation adds an empty string to a sum of names that is used as a string. The first release with filters
-// would take that sum for numbers and drop the subscriber's messages; now it refuses the filter, and forwards them.
+// markConcatenation adds an empty string to a sum of names that is used as a string. The first release with filters would
+// take that sum for numbers and drop the subscriber's messages. With the empty string it refuses the filter, and forwards
+// the messages.
 func (c clause) markConcatenation() clause {
 	r := c.review
 	for i, t := range r.tokens {

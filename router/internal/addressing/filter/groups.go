@@ -12,9 +12,9 @@ import (
 // A group is the members of a Set with equal filters.
 type group struct {
 	filter  *Filter
-	members any // see membersOf
+	members any // a *bag[T] for a Set[T]; read it with membersOf
 	serial  uint64
-	steps   *atomic.Int64 // that Cursors have spent on the filter; the same in all versions of the group
+	steps   *atomic.Int64 // steps that Cursors have spent on the filter; shared by all versions of the group
 	requirement
 }
 
@@ -48,12 +48,12 @@ func (gs groupSet) find(f *Filter) *group {
 	return tablesOf(gs).byKey.find(maphash.String(seed, f.key), func(g *group) bool { return g.filter.key == f.key })
 }
 
-// each calls yield until it returns false, and reports whether it never did.
+// each calls yield for each group, and stops if yield returns false. It reports whether it has reached the end.
 //
 //go:noinline
 func (gs groupSet) each(yield func(*group) bool) bool { return tablesOf(gs).byKey.each(yield) }
 
-// candidates is each for the groups that may match m.
+// candidates is like each, but visits only the groups that may match m.
 //
 //go:noinline
 func (gs groupSet) candidates(m *Message, yield func(*group) bool) bool {

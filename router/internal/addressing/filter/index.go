@@ -11,8 +11,8 @@ import (
 // and nil is empty.
 type index struct {
 	field   *node
-	byValue *trie[*group] // those with hashes
-	byRange *intervalTree // the others
+	byValue *trie[*group] // the groups whose requirement has hashes
+	byRange *intervalTree // the other groups
 }
 
 func fieldHash(f field, name []byte) uint64 { return maphash.Bytes(seed, name) + uint64(f) }
@@ -60,8 +60,8 @@ func (x *index) cost(r *requirement) (groups int) {
 	return groups + 1 // a hash is quicker to look up
 }
 
-// candidates calls yield once for each group whose requirement m may meet, until
-// it returns false, and reports whether it never did.
+// candidates calls yield once for each group whose requirement m may meet. It stops and returns false if yield returns
+// false, or if the budget of m is exhausted.
 func (x *index) candidates(m *Message, yield func(*group) bool) bool {
 	if !m.load(x.field.field.section()) {
 		return true

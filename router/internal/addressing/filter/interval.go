@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// A point is the place of a value in an order of all values. Within one kind it is
-// the order of comparisons, except that close integers may share a point.
+// A point is the position of a value in a total order of all values. Within one kind it is the order of comparisons, except
+// that close integers may share a point.
 type point struct {
 	kind   kind // kindDouble for all numbers
 	number float64

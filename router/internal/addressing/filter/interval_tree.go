@@ -68,7 +68,7 @@ func (t *intervalTree) insert(entry *intervalTree) *intervalTree {
 	return t.withChildren(t.left, t.right.insert(entry))
 }
 
-// split returns what is before entry, and the rest.
+// split divides t into the entries that sort before entry, and the rest.
 func (t *intervalTree) split(entry *intervalTree) (left, right *intervalTree) {
 	switch {
 	case t == nil:
@@ -103,8 +103,8 @@ func (t *intervalTree) join(right *intervalTree) *intervalTree {
 	return right.withChildren(t.join(right.left), right.right)
 }
 
-// overlapping calls yield once for each group that overlaps i, until it returns
-// false, and reports whether it never did.
+// overlapping calls yield once for each group that overlaps i, and stops if yield returns false. It reports whether it has
+// reached the end.
 func (t *intervalTree) overlapping(i *interval, yield func(*group) bool) bool {
 	for ; t != nil && t.maxHigh.compare(&i.low) >= 0; t = t.right {
 		if !t.left.overlapping(i, yield) {

@@ -83,7 +83,7 @@ func (p *parser) lex(offset int) token {
 	return t
 }
 
-// remedy says what to write for s, which begins with an unexpected character.
+// remedy returns advice for an error message: how to rewrite s, which begins with an unexpected character.
 func (p *parser) remedy(s string, afterName bool) string {
 	switch r, _ := utf8.DecodeRuneInString(s); {
 	case strings.HasPrefix(s, "&&"):
@@ -128,7 +128,7 @@ func unquote(s string) string {
 	return strings.ReplaceAll(s[1:len(s)-1], closing+closing, closing)
 }
 
-// numberLen takes all that could belong to a number; parseNumber checks it.
+// numberLen returns the length of the longest prefix of s that could belong to a number; parseNumber validates it.
 func numberLen(s string) int {
 	exponent := byte('e')
 	if len(s) > 1 && s[1]|0x20 == 'x' {

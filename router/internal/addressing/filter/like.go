@@ -93,7 +93,7 @@ func (s segment) cutSuffix(text []byte, steps *int) (rest []byte, ok bool) {
 	return text, true
 }
 
-// find returns what follows the first match of s.
+// find returns the text that follows the first match of s.
 func (s segment) find(text []byte, steps *int) (rest []byte, ok bool) {
 	if len(s[0].literal) == 0 { // %_x is _%x, which has a literal to search for
 		if text, ok = s[:1].cutPrefix(text, steps); !ok || len(s) == 1 {

@@ -35,7 +35,7 @@ type span struct{ start, end uint32 }
 
 type property struct{ key, value span }
 
-// maxUnsorted is the most application properties that are searched linearly.
+// maxUnsorted is the maximum number of application properties that are searched linearly.
 const maxUnsorted = 16
 
 // A Message gives filters the fields of an encoded message. The zero value is a
@@ -51,7 +51,7 @@ type Message struct {
 	props  []property
 	ids    [2][]byte // JMSMessageID and JMSCorrelationID; empty until needed
 	now    int64     // UTC(); 0 until needed
-	steps  int       // spent by the current filter, which ends above MaxSteps
+	steps  int       // steps of the current filter, which is abandoned above MaxSteps
 
 	scratch []byte // strings that the current filter has computed
 

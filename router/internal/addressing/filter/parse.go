@@ -27,11 +27,11 @@ type parser struct {
 	sql   bool
 	text  string
 	tok   token   // the next token
-	taken []token // those before it
+	taken []token // the tokens that have been consumed
 	depth int
 	err   *Error
 
-	extended bool // see clause
+	extended bool // the text has syntax that the first release with filters refuses
 }
 
 var comparisons = map[string]op{

@@ -92,7 +92,7 @@ func notAbove(a, b *node) []requirement {
 	return nil
 }
 
-// requirementsOfAnd has those of all terms, with the ranges of each field intersected.
+// requirementsOfAnd returns the requirements of all terms, with the ranges of each field intersected.
 func requirementsOfAnd(terms []*node) (all []requirement) {
 	for _, term := range terms {
 		for _, r := range requirements(term) {
@@ -109,7 +109,7 @@ func requirementsOfAnd(terms []*node) (all []requirement) {
 
 func (r *requirement) isRange() bool { return r.hashes == nil && len(r.intervals) == 1 }
 
-// requirementsOfOr has one for each field that all terms restrict.
+// requirementsOfOr returns one requirement for each field that all terms restrict.
 func requirementsOfOr(terms []*node) (all []requirement) {
 	var byField [][]requirement // one from each term so far
 	for n, term := range terms {

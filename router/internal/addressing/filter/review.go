@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// A Mistake is a part of a legal expression that probably does not say what its author meant.
+// A Mistake is a part of a legal expression that probably does not express its author's intent.
 type Mistake struct {
-	Wrong, Right string // the part, and what to write instead, if anything means the same
+	Wrong, Right string // the part, and its suggested replacement, if there is one
 	Why          string // how Wrong is read
 	Certain      bool   // the result of Wrong does not depend on the message
 }
 
-// A review reads the tokens of a well-formed expression as its author may have meant them. Only
-// filters of clients get one: it has no influence on the meaning of a Key.
+// A review searches the tokens of a well-formed expression for likely mistakes. Only the filters of clients are reviewed: a
+// review has no influence on the meaning of a Key.
 type review struct {
 	form   form
 	text   string
@@ -105,7 +105,7 @@ func comparisonAt(tokens []token) *comparison {
 
 func (r *review) source(p phrase) string { return r.text[p.start():p.end()] }
 
-// replace returns the mistake of writing part where whole should have text.
+// replace returns a Mistake about the phrase whole, whose correction is to replace part with text.
 func (r *review) replace(whole, part phrase, text, why string) *Mistake {
 	return &Mistake{Wrong: strings.Clone(r.source(whole)), Right: r.text[whole.start():part.start()] + text + r.text[part.end():whole.end()], Why: why}
 }
@@ -312,7 +312,7 @@ func (r *review) contradiction(c *comparison) *Mistake {
 	return r.replace(slices.Concat(c.all, next.all), c.rest[:1], "OR", "requires two values at once")
 }
 
-// tokenMistake finds those that may stand anywhere.
+// tokenMistake returns the mistake at token i, if any, of the kinds that may occur anywhere in an expression.
 func (r *review) tokenMistake(i int) *Mistake {
 	t, one := r.tokens[i], phrase(r.tokens[i:i+1])
 	switch decimal := strings.TrimLeft(t.text, "0"); {

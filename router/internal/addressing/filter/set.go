@@ -107,8 +107,8 @@ func (s *Set[T]) Match(m *Message, matched, tooCostly []T) (_, _ []T) {
 	return matched, tooCostly
 }
 
-// candidates calls yield for each group that may match, until it returns false,
-// and reports whether it never did.
+// candidates calls yield for each group that may match m. It stops and returns false if yield returns false, or if an index
+// lookup exhausts the budget of m.
 func (s *Set[T]) candidates(m *Message, yield func(*group) bool) bool {
 	if s.len == 1 { // a lookup costs as much as the filter
 		return s.groups.each(yield)

@@ -56,7 +56,7 @@ func (t *trie[V]) put(hash uint64, values bag[V], shift int) *trie[V] {
 	return leaf
 }
 
-// find returns the value under hash that is the wanted one, or zero.
+// find returns the first value under hash for which wanted returns true, or the zero value.
 func (t *trie[V]) find(hash uint64, wanted func(V) bool) (found V) {
 	values := t.get(hash)
 	values.each(func(v V) bool {
@@ -69,12 +69,12 @@ func (t *trie[V]) find(hash uint64, wanted func(V) bool) (found V) {
 	return found
 }
 
-// each calls yield until it returns false, and reports whether it never did.
+// each calls yield for each value, and stops if yield returns false. It reports whether it has reached the end.
 func (t *trie[V]) each(yield func(V) bool) bool {
 	return t.leaves(func(leaf *trie[V]) bool { return leaf.values.each(yield) })
 }
 
-// leaves is each for the values of one hash at a time.
+// leaves is like each, but yields the leaves, each of which holds the values of one hash.
 func (t *trie[V]) leaves(yield func(*trie[V]) bool) bool {
 	if t == nil {
 		return true

@@ -13,11 +13,11 @@ const (
 	alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567" // of rand.Text
 )
 
-// TemporaryName returns a name that nobody else has.
+// TemporaryName returns a unique name: prefix followed by random characters.
 func TemporaryName(prefix string) string { return prefix + rand.Text()[:length] }
 
-// Generated reports whether name is a reply address to which this router has given a TemporaryName, now or earlier. Only
-// the connection that asked for it can receive from it, so it never returns once it has ended.
+// Generated reports whether name has the form of a reply address with a TemporaryName of this router. Only the connection
+// that asked for such an address can receive from it, so it never returns once it has ended.
 func Generated(name address.Address) bool {
 	if name.Class != address.Local || !name.IsReply() {
 		return false

@@ -9,7 +9,7 @@ import (
 // UpwardLink names the address that stands in for address.Uplink for one anonymous link. Clients cannot use it.
 func UpwardLink(id string) address.Address { return upward("link/" + id) }
 
-// UpwardTarget does the same for the target of a binding.
+// UpwardTarget names the address that stands in for address.Uplink for one target of a binding. Clients cannot use it.
 func UpwardTarget(to string, phase byte) address.Address { return upward("to/" + string(phase) + to) }
 
 func upward(suffix string) address.Address {
@@ -21,8 +21,8 @@ func RoutedTarget(link, to string) address.Address {
 	return address.Address{Class: address.Local, Text: address.Protocol + "/" + link + "/" + address.Trim(to)}
 }
 
-// PublicText returns the address that senders have named, if a stands in for it, and otherwise the text of a.
-// UpwardLink stands in for many.
+// PublicText returns the address that senders have named, if a stands in for it, and otherwise the text of a. An UpwardLink
+// stands in for many addresses, so its text is "(anonymous messages)".
 func PublicText(a address.Address) string {
 	text, up := strings.CutPrefix(a.Text, address.Uplink.Text+"/")
 	text, hidden := strings.CutPrefix(text, address.Protocol+"/")

@@ -9,7 +9,7 @@ import (
 	"sluice/router/address"
 )
 
-// A Translation is what the author of an address has probably meant.
+// A Translation is the probable intended meaning of an address, in the spelling of sluice.
 type Translation struct {
 	Share   string // the name of a shared subscription
 	Address string
@@ -31,7 +31,7 @@ func (t *Translation) String() string {
 	return "$share/" + t.Share + "/" + t.Address
 }
 
-// Schemes are what ActiveMQ puts in front of an address.
+// Schemes are the prefixes that ActiveMQ puts in front of an address.
 var Schemes = [...]string{"topic://", "queue://"}
 
 // unnamed stands in for the missing name of a shared subscription.
@@ -66,9 +66,9 @@ var optionsForm = form(`(?P<address>[^?]+)\?[\w.-]+=.*`)
 
 const notShared = "it is not a shared subscription"
 
-// Translate translates the source of a receiver. isTopic tells whether an address or pattern falls under a
-// topic section. Where a test that is always true finds nothing, so does any other, except for a
-// $share/ that lacks its name.
+// Translate translates the source of a receiver. The function isTopic reports whether an address or pattern falls under a
+// topic section. If Translate finds nothing with an isTopic that always returns true, it finds nothing with any other
+// isTopic either, except for a $share/ that lacks its name.
 func Translate(source string, isTopic func(string) bool) Translation {
 	t := Translation{Address: source}
 	t.share(isTopic)

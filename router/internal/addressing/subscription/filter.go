@@ -21,14 +21,15 @@ func placeholder(key string) string {
 
 var samplePlaceholder = placeholder("")
 
-// SetFilter makes f, which may be nil, part of the identity of a shared subscription. The other fields are final.
+// SetFilter makes f, which may be nil, part of the identity of a shared subscription. The other fields must already have
+// their final values, because the length of the name decides whether a placeholder is used.
 func (s *Spec) SetFilter(f *filter.Filter) {
 	if s.Filter = f.Key(); f != nil && (len(s.Name()) > MaxName || !f.Portable() || s.HasPlaceholder()) {
 		s.Filter = placeholder(f.Key())
 	}
 }
 
-// HasPlaceholder reports whether Filter only stands for the filter of the subscription.
+// HasPlaceholder reports whether Filter is a placeholder instead of the subscription's real filter.
 func (s *Spec) HasPlaceholder() bool {
 	digest := strings.IndexByte(samplePlaceholder, ':') + 1
 	return len(s.Filter) == len(samplePlaceholder) && strings.HasPrefix(s.Filter, samplePlaceholder[:digest]) &&

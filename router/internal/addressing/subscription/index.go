@@ -22,7 +22,7 @@ type entry[V any] struct {
 // Len is the number of subscriptions.
 func (x *Index[V]) Len() int { return x.size }
 
-// Find returns what was added for the same tenant, address and Implicit as those of s.
+// Find returns the value that was added for a Spec with the same Tenant, Address and Implicit as s.
 func (x *Index[V]) Find(s *Spec) (value V, found bool) {
 	list := x.exact[s.Source()]
 	if IsPattern(s.Address) {
@@ -43,7 +43,7 @@ func (x *Index[V]) Add(s *Spec, value V) {
 	x.update(s, func(list []entry[V]) []entry[V] { return append(list, entry[V]{s, value}) })
 }
 
-// Remove removes what was added with the same pointer.
+// Remove removes the subscription that was added with the same pointer s.
 func (x *Index[V]) Remove(s *Spec) {
 	x.update(s, func(list []entry[V]) []entry[V] {
 		return slices.DeleteFunc(list, func(e entry[V]) bool { return e.spec == s })

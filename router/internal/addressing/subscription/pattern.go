@@ -81,8 +81,9 @@ func (s *Spec) Matches(topic string) bool {
 	return true
 }
 
-// Samples returns addresses that stand for all that a valid pattern matches. Rules of at most depth
-// words, none of them word, allow all of that if they allow each sample.
+// Samples returns example addresses that represent every address which a valid pattern matches, with word in place of the
+// wildcards. If a set of rules allows each sample, it allows every matching address, provided that no rule has more than
+// depth words or contains word.
 func Samples(pattern, word string, depth int) (samples []string) {
 	var sample string
 	for pattern != address.AnyTokens {

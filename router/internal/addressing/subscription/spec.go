@@ -20,14 +20,15 @@ const MaxName = 2 << 10
 // maxWords bounds a pattern, each word of which is a node in the index of every router.
 const maxWords = 32
 
-// A Spec identifies a subscription. Receivers with equal specs have the same one.
+// A Spec identifies a subscription. Receivers with equal specs belong to the same subscription.
 type Spec struct {
 	Tenant    string // literal text in front of Address, with its slash
 	Address   string // a topic or a pattern, as the receivers know it
 	Share     string // the name of a shared subscription; empty if each receiver gets every message
 	Container string // the container-id that Share belongs to; empty if it is global
-	Filter    string // of a shared subscription: a filter.Filter's Key; see SetFilter
-	// Implicit says that Address has no section, and is a topic only for JMS subscribers. It is no pattern then.
+	Filter    string // of a shared subscription: the Key of its filter.Filter, or of a placeholder (SetFilter)
+	// Implicit says that Address matches no address section, and is a topic only for JMS subscribers. It is never a pattern
+	// then.
 	Implicit bool
 }
 

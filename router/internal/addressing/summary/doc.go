@@ -1,8 +1,9 @@
-// Package summary tells one router which messages the receivers behind another one want. It is pure.
+// Package summary lets a router learn which messages the receivers behind another router want. It has no locks, goroutines
+// or I/O.
 //
-// A summary is the OR of their filters. It is divided into parts, so that a change costs one part however
-// many filters there are. A filter never moves to another part, and a peer applies a summary only while it
-// has all of its parts: in doubt, it sends every message.
+// A summary is the OR of the receivers' filters. It is divided into parts, so that a change costs one part however many
+// filters there are. A filter never moves to another part, and a peer applies a summary only while it has all of its parts:
+// in doubt, it sends every message.
 //
 //	Layout ─► Scan ─► Update ─► Replica, or a Pool ─► Compiled
 //	           ▲
@@ -23,8 +24,8 @@
 //	p.BASE64URL  one part
 //	n.NUMBER     the summary is complete with that many parts
 //
-// On an edge connection, the receiving end of the address's link sends a binary flow property (links/filter.go). It
-// leaves out what only the peer's own receivers want.
+// On an edge connection, the receiving end of the address's link sends a binary flow property (links/filter.go). It leaves
+// out the filters that only the peer's own receivers have.
 //
 //   - sluice.filter-parts needs the capability sluice.topics. It is a change: a list of complete (boolean), then pairs
 //     of id (ulong) and part (binary). An empty part removes the id. A topic's parts include the filters of its

@@ -7,7 +7,7 @@ import (
 	"sluice/amqp/encoding"
 )
 
-// partBytes is what the filters of a part may take together. A longer one has a part to itself.
+// partBytes is the maximum total size of the filters of a part. A longer filter has a part to itself.
 const partBytes = 1 << 10
 
 // An ID names a part with its present content.
@@ -17,8 +17,8 @@ var lastID atomic.Uint64
 
 // A Layout divides distinct filters, given by their keys, into parts. The zero Layout is empty. It must not be copied.
 type Layout struct {
-	newest *Part   // of a list by the time of their last change; empty ones stay, and are used again
-	open   []*Part // those that may have room
+	newest *Part   // head of the list of parts, ordered by their last change; empty parts stay, and are reused
+	open   []*Part // the parts that may have room
 	bytes  int
 }
 
@@ -69,7 +69,8 @@ func (l *Layout) resize(p *Part, by int) {
 	p.Touch()
 }
 
-// Touch has the part sent again, because a Scan may now select other keys of it.
+// Touch gives the part a new ID, so that it is sent again. It is needed whenever a Scan may select other keys of the part
+// than before.
 func (p *Part) Touch() {
 	p.id = ID(lastID.Add(1))
 	l := p.layout

@@ -29,7 +29,7 @@ func (c *Compiled) Filters(yield func(*filter.Filter) bool) {
 	}
 }
 
-// Bytes estimates the memory of the part if no other has its filters. C may be nil.
+// Bytes estimates the memory of the part, assuming that no other part shares its filters. The receiver may be nil.
 func (c *Compiled) Bytes() (bytes int) {
 	if c != nil {
 		for _, e := range c.entries {

@@ -33,7 +33,8 @@ type replicaPart struct {
 	bytes    int
 }
 
-// Replace takes a summary in one piece. Like Apply, it compiles at most maxCompiled bytes, and borrows the rest.
+// Replace replaces the replica's content with a summary that has arrived in one piece. Like Apply, it keeps at most
+// maxCompiled bytes of compiled filters, and does not retain its argument.
 func (r *Replica) Replace(whole []byte, maxCompiled int) {
 	replaced := slices.Collect(maps.Values(r.parts))
 	*r = Replica{pool: r.pool, complete: true}
@@ -41,7 +42,8 @@ func (r *Replica) Replace(whole []byte, maxCompiled int) {
 	r.compile(replaced, maxCompiled)
 }
 
-// Apply takes the result of Scan.FinishEncoded. Parts over the limit are tried again with the next update.
+// Apply applies an update that Scan.FinishEncoded has produced. Parts that would exceed maxCompiled are tried again with
+// the next update.
 func (r *Replica) Apply(update []byte, maxCompiled int) {
 	u, ok := decodeUpdate(update)
 	if !ok || r.broken {
@@ -112,7 +114,7 @@ func (r *Replica) compile(replaced []*replicaPart, maxCompiled int) {
 // Bytes estimates the memory of the replica.
 func (r *Replica) Bytes() int { return r.bytes + r.pool.Bytes() }
 
-// Parts returns those that are compiled. Complete says that the peer wants no message but what they match.
+// Parts returns the parts that are compiled. If complete is true, the peer wants only the messages that they match.
 func (r *Replica) Parts() (parts []*Compiled, complete bool) {
 	for _, p := range r.parts {
 		if p.compiled != nil {

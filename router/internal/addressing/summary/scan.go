@@ -15,23 +15,24 @@ type Tracker struct {
 	complete bool
 }
 
-// A trackedLayout is what the peer has of one Layout. A scan looks only at the parts that have changed since.
+// A trackedLayout records which parts of one Layout the peer has. A scan looks only at the parts that have changed since.
 type trackedLayout struct {
 	parts   map[*Part]trackedPart
-	seen    uint64 // by the last scan that included it
-	removed ID     // the peer has no earlier version of the parts up to this one
-	added   ID     // it also has their present versions
+	seen    uint64 // number of the last scan that included the Layout
+	removed ID     // the peer has no outdated version of the parts with IDs up to this
+	added   ID     // the peer also has the present versions of the parts with IDs up to this
 }
 
 type trackedPart struct {
 	id    ID
-	bytes int // 0 if the peer needs none of its filters, and was not told of it
+	bytes int // 0 if the peer needs none of its filters, and was not sent the part
 }
 
 // Bytes is the length of the parts that the peer has.
 func (t *Tracker) Bytes() int { return t.bytes }
 
-// A Scan collects what is wanted now. It ends with Whole or Finish.
+// A Scan collects the filters that the receivers currently have, and compares them with the parts that the peer has. It
+// ends with Whole or Finish.
 type Scan struct {
 	tracker    *Tracker
 	bytes      int
@@ -39,9 +40,9 @@ type Scan struct {
 	everything bool
 	unportable bool
 	included   []includedLayout
-	outdated   []selectedPart // at the peer; without keys
-	missing    []selectedPart // likewise
-	visits     int            // what it all costs
+	outdated   []selectedPart // parts of which the peer has an old version; their keys are not set
+	missing    []selectedPart // parts that the peer lacks
+	visits     int            // number of parts examined, as a measure of the scan's cost
 }
 
 type includedLayout struct {
@@ -84,8 +85,8 @@ func (s *Scan) tooLong() bool { return s.bytes > s.maxBytes }
 
 func (s *Scan) sendable() bool { return s.Needs() > 0 && !s.tooLong() }
 
-// Include adds the filters of l that the peer needs; nil needs all. The caller holds the lock of l. Where
-// the answer for a key changes, its part has been touched.
+// Include adds the filters of l for which needs returns true, or all of them if needs is nil. The caller holds the lock
+// that guards l. If the result of needs for a key has changed, the caller must have called Touch on that key's part.
 func (s *Scan) Include(l *Layout, needs func(key string) bool) {
 	if s.bytes += l.bytes; s.tooLong() || l.newest == nil {
 		return
@@ -115,10 +116,10 @@ func (s *Scan) Include(l *Layout, needs func(key string) bool) {
 			s.missing = append(s.missing, selected)
 		}
 	}
-	slices.Reverse(s.missing[first:]) // those that rarely change go first
+	slices.Reverse(s.missing[first:]) // parts that rarely change go first
 }
 
-// track returns what the peer has of a Layout that the present scan includes.
+// track returns the record of the peer's parts of l, and marks l as included in the present scan.
 func (t *Tracker) track(l *Layout) *trackedLayout {
 	tracked := t.layouts[l]
 	if tracked == nil {
@@ -156,14 +157,14 @@ type Change struct {
 	Part []byte
 }
 
-// Upper bounds of what the encoding adds to the parts.
+// Upper bounds of the bytes that the encoding adds to an update, and to each change.
 const (
 	updateOverhead = 10
 	changeOverhead = 14
 )
 
-// Finish returns an update without a limit on its length, and whether the peer has to hear of it. A part
-// of more than maxPart bytes keeps the summary incomplete.
+// Finish returns an update without a limit on its length, and whether it has to be sent to the peer. A part of more than
+// maxPart bytes keeps the summary incomplete.
 func (s *Scan) Finish(maxPart int) (Update, bool) { return s.finish(maxPart, math.MaxInt) }
 
 // FinishEncoded is Finish for a Replica. It returns at most maxBytes, or nil if nothing has changed.

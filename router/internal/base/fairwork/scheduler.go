@@ -13,7 +13,7 @@ import (
 const (
 	// TurnSteps is about how many steps a turn should take.
 	TurnSteps = 100_000
-	// stepTime is the least time that a step counts for. Most take longer. It makes the rate of the cheapest ones
+	// stepTime is the minimum time that a step counts for. Most steps take longer. It makes the rate of the cheapest steps
 	// the same on every machine.
 	stepTime = 4 * time.Nanosecond
 	minPause = time.Millisecond
@@ -26,10 +26,10 @@ type Turn func() (steps int)
 type Scheduler struct {
 	mu      lock.Mutex[Scheduler] // guards the fields below
 	payers  map[*buffers.Holder]*payer
-	ready   indexed.Heap[*payer] // by their steps, when those were last looked at
+	ready   indexed.Heap[*payer] // the payers, ordered by their step counts as last read
 	served  int64                // the steps that the last payer had when its turn began
 	workers int
-	busyTo  int64 // when the turns so far would have ended, at stepTime
+	busyTo  int64 // when the turns so far would have ended at stepTime per step, by clock.Now
 }
 
 // A payer is a connection, and the turns that wait to be taken at its expense.
@@ -39,7 +39,7 @@ type payer struct {
 	position int32
 }
 
-// Schedule has turn called once, at the expense of a connection.
+// Schedule queues turn to be called once. Its steps are charged to h, the Holder of a connection.
 func (s *Scheduler) Schedule(h *buffers.Holder, turn Turn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -60,7 +60,7 @@ func (s *Scheduler) Schedule(h *buffers.Holder, turn Turn) {
 	}
 }
 
-// Charge counts the steps of work that began at a time.
+// Charge charges h with the steps of work that started at began, by clock.Now.
 func (s *Scheduler) Charge(h *buffers.Holder, steps int, began int64) {
 	h.ChargeSteps(int64(steps))
 	s.mu.Lock()

@@ -6,7 +6,7 @@ const Priorities = 10
 // A Backlog is the sum of queues, each with a length and a priority.
 type Backlog struct {
 	Messages int
-	queues   [Priorities]int32 // that are not empty
+	queues   [Priorities]int32 // number of non-empty queues, by priority
 }
 
 // Count adds a queue (sign = 1), or takes one off that was added (-1).

@@ -8,7 +8,7 @@ import (
 // A Key orders the members of a Heap, lowest first, by its first number and then by its second.
 type Key [2]int64
 
-// A Heap is a priority queue. Members with equal keys are in the order in which they got them.
+// A Heap is a priority queue. Members with equal keys are ordered by when they got their key.
 type Heap[V any] struct {
 	slots  []heapSlot[V]
 	serial uint64
@@ -73,7 +73,7 @@ func (h *Heap[V]) Put(v V, pos *int32, key Key) {
 	h.place(int(*pos-1), heapSlot[V]{key, h.serial, pos, v})
 }
 
-// Remove takes out the member that stores its position in pos, if it is one.
+// Remove takes out the member that stores its position in pos. It does nothing for a non-member.
 func (h *Heap[V]) Remove(pos *int32) {
 	if *pos == 0 {
 		return

@@ -4,10 +4,10 @@ package lock
 
 import "sluice/tests/lockorder"
 
-// A Mutex is a field of Owner, and checks the lock order.
+// A Mutex is a mutex that is a field of the type Owner. It checks the lock order.
 type Mutex[Owner any] = lockorder.Mutex[Owner]
 
-// An RWMutex is a field of Owner, and checks the lock order.
+// An RWMutex is a read-write mutex that is a field of the type Owner. It checks the lock order.
 type RWMutex[Owner any] = lockorder.RWMutex[Owner]
 
 // A StripedMutex has no stripes in this build.

@@ -8,7 +8,8 @@ import (
 	"sync"
 )
 
-// A StripedMutex is an RWMutex in an Owner of which a router has one. Under the build tag "poison" it checks the lock order.
+// A StripedMutex is an RWMutex for a type Owner that exists once per router. Under the build tag "poison" it checks the
+// lock order.
 //
 // It has stripes, so that readers on the message path do not contend for one cache line. A writer locks them all.
 type StripedMutex[Owner any] struct {
@@ -45,7 +46,8 @@ func (m *StripedMutex[Owner]) RLock() { m.stripes[0].RLock() }
 // RUnlock undoes RLock.
 func (m *StripedMutex[Owner]) RUnlock() { m.stripes[0].RUnlock() }
 
-// Stripe returns the part of m that a reader on the message path locks instead of m. Key tells such readers apart.
+// Stripe returns the stripe of m that a reader on the message path locks instead of m. The pointer key selects the stripe,
+// so different readers tend to get different stripes.
 func Stripe[Owner, Key any](m *StripedMutex[Owner], key *Key) *sync.RWMutex {
 	return &m.stripes[maphash.Comparable(seed, key)%stripes].RWMutex
 }

@@ -33,7 +33,7 @@ const maxPooled = 64
 
 var levelsPool sync.Pool
 
-// itemPools have the memory of longer levels by the logarithm of its capacity, since a busy queue fills and
+// itemPools hold the slices of long levels, indexed by the logarithm of their capacity, since a busy queue fills and
 // empties hundreds of times a second.
 var itemPools [13]sync.Pool
 
@@ -102,7 +102,7 @@ func (q *Queue[T]) Pop() T {
 	return v
 }
 
-// Remove calls meant for each entry in order, and removes those for which it returns true. Meant must
+// Remove calls meant for each entry in order, and removes the entries for which it returns true. The function meant must
 // not use the queue.
 func (q *Queue[T]) Remove(meant func(*T) bool) {
 	for p := int(q.Priority()); p >= 0 && !q.Empty(); p-- {
@@ -119,8 +119,8 @@ func (q *Queue[T]) Remove(meant func(*T) bool) {
 	}
 }
 
-// Promote gives a priority to each lower entry that is meant, and to those that are in front of it
-// within its own priority. They go behind the entries that have it already, and keep their order.
+// Promote raises to priority each lower entry for which meant returns true, and the entries in front of it within its own
+// priority. They go behind the entries that already have that priority, and keep their order.
 func (q *Queue[T]) Promote(priority uint8, meant func(*T) bool) {
 	for p := int(priority) - 1; p >= 0 && !q.Empty(); p-- {
 		l := &q.levels.of[p]
@@ -161,7 +161,7 @@ func (q *Queue[T]) level(priority uint8) *level[T] {
 	return &q.levels.of[priority]
 }
 
-// tidy frees what a level no longer needs after entries have been removed.
+// tidy frees the memory of a level that has become empty, and of the whole queue if that was the last level.
 func (q *Queue[T]) tidy(priority uint8) {
 	l := &q.levels.of[priority]
 	if l.head < len(l.items) {

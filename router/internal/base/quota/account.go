@@ -11,7 +11,8 @@ type Owner struct {
 	Edge                    bool // it is an edge router
 }
 
-// An Account is what one connection holds. It needs no closing, since it is known to its Ledger only while it has links.
+// An Account counts the resources that one connection holds. It needs no closing, since its Ledger knows it only while it
+// has links.
 type Account struct {
 	ledger *Ledger
 	owner  Owner
@@ -41,17 +42,17 @@ type Item struct {
 
 type item struct {
 	links    int
-	lightest *Account // of those that came with a link; nil once that has ended
+	lightest *Account // the account with the least Memory when it added a link; nil once it has released a link to this item
 }
 
-// A Claim is what one link takes.
+// A Claim is the resources that one link needs.
 type Claim struct {
 	Item
 	// Cost counts for the link's connection in any case. Links to the same Item share the address in the totals.
 	Cost Usage
 	// Subscribed says that the subscription exists already, here or at another router.
 	Subscribed bool
-	// Client is what an edge router has said of the client behind the link; nil for nothing.
+	// Client is an edge router's report on the client behind the link; nil if there is no report.
 	Client *Report
 }
 
@@ -89,7 +90,8 @@ func (a *Account) Take(c Claim) (release func(), refusal *amqp.Error) {
 	return func() { a.release(key, cost) }, nil
 }
 
-// counted is the part of a link's cost that counts for the totals. The links of clients are a matter of their buffers.Holder.
+// counted returns the part of a link's cost that counts for the totals. An address counts only for its first link. The
+// memory of a client's links does not count, because its buffers.Holder limits that.
 func (a *Account) counted(cost Usage, onlyLink bool) Usage {
 	if !onlyLink {
 		cost[Addresses], cost[AddressBytes], cost[MeshAddresses] = 0, 0, 0
@@ -128,7 +130,7 @@ func (a *Account) count(cost *Usage, sign int64) {
 	}
 }
 
-// enter makes the account known to the ledger, unless it is.
+// enter registers the account with the ledger and its groups, unless it is already registered.
 func (a *Account) enter() {
 	if a.groups != nil {
 		return
@@ -166,7 +168,8 @@ func (a *Account) leaveIfIdle() {
 	a.groups = nil
 }
 
-// holdings appends everybody to whom a link is charged. An edge router that says nothing of its clients counts as one.
+// holdings appends the usage of each user (connection, login, edge router, tenant) to which a link is charged. An edge
+// router that does not report on its clients counts as one client.
 func (a *Account) holdings(list []holding, client *Report) []holding {
 	if a.owner.Edge && client != nil {
 		list = append(list, holding{Connection, &client.Connection}, holding{User, &client.User}, holding{Edge, &a.held})

@@ -8,40 +8,42 @@ import (
 	"sluice/router/internal/base/lock"
 )
 
-// The limits of subscriptions follow the memory, since every interior router holds all of them. The least are those of
-// older releases.
+// The limits on subscriptions depend on the memory limit, since every interior router holds all subscriptions. The minimums
+// are the limits of older releases.
 const (
 	minSubscriptions     = 100_000
 	minSubscriptionBytes = 128 << 20
 	maxSubscriptions     = 1_000_000
-	// subscriptionShare is the memory of the total Memory for each. That is twice what a common one takes.
+	// subscriptionShare is how many bytes of the limit of Memory allow one subscription. That is twice the size of a
+	// typical subscription.
 	subscriptionShare = 8 << 10
 )
 
-// A Ledger has the totals of one router, and who holds them. It is safe for concurrent use.
+// A Ledger tracks the totals of one router, and how much of them each user holds. It is safe for concurrent use.
 type Ledger struct {
 	pool          *buffers.Pool
 	subscriptions func() (count, bytes int64)
 	routing       Routing
-	noneAwake     atomic.Bool // see KeepNoneAwake
+	noneAwake     atomic.Bool // makes Remote.MaxAwake zero, for tests
 
 	mu       lock.Mutex[Ledger] // guards the fields below, and those of all accounts
-	limits   Usage              // that of Memory follows from the pool, and so do those of subscriptions unless they are set
-	claimed  Usage              // counted at once; its subscriptions are not used
-	reported Usage              // see SetAnnounced
+	limits   Usage              // set by SetLimit; the pool determines the limit of Memory, and by default those of subscriptions
+	claimed  Usage              // counted as soon as it is taken; the entries for subscriptions are not used
+	reported Usage              // counted by the routing protocol (SetAnnounced)
 	held     Usage              // by all accounts
 	items    map[Item]item
-	maxItems int // see shrink.Map
+	maxItems int // peak size of items, for shrink.Map
 	accounts map[*Account]struct{}
 	groups   map[groupID]*group
-	refused  [totals]uint64 // links, since the total was last seen with room
+	refused  [totals]uint64 // links refused since the total was last seen with room
 	uplink   uplinkState
-	small    bool // see SetSmallMesh
+	small    bool // the mesh has routers that support only the minimum subscription limits
 
-	routingBytes int64 // see Routing
+	routingBytes int64 // bytes of the routing messages that Routing has admitted
 }
 
-// NewLedger returns the ledger of a router with this memory. Subscriptions returns those that the router knows of.
+// NewLedger returns the ledger of a router whose memory is pool. The function subscriptions returns the number and size of
+// the subscriptions that the router knows of.
 func NewLedger(pool *buffers.Pool, subscriptions func() (count, bytes int64)) *Ledger {
 	l := &Ledger{
 		pool: pool, subscriptions: subscriptions,
@@ -62,7 +64,7 @@ func (l *Ledger) SetLimit(t Total, limit int64) {
 // KeepNoneAwake makes Remote.MaxAwake zero, as if the pool were tiny. It is for tests, which have few addresses.
 func (l *Ledger) KeepNoneAwake() { l.noneAwake.Store(true) }
 
-// SetSmallMesh says whether the mesh has routers that are built for no more than the least limits of subscriptions.
+// SetSmallMesh says whether the mesh has routers that support no more than the minimum limits on subscriptions.
 func (l *Ledger) SetSmallMesh(small bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -81,15 +83,15 @@ func (l *Ledger) subscriptionLimits() (count, bytes int64) {
 	return count, minSubscriptionBytes * count / minSubscriptions
 }
 
-// SetAnnounced passes on what the routing protocol counts. That includes link routes, auto-links and filters, but lags
-// behind a burst of links.
+// SetAnnounced records the address counts of the routing protocol. They include link routes, auto-links and filters, but
+// lag behind a burst of links.
 func (l *Ledger) SetAnnounced(own, ownBytes, remote int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.reported = Usage{Addresses: own, AddressBytes: ownBytes, MeshAddresses: remote}
 }
 
-// levels are the limits of the totals, and what is free of them.
+// levels are the limit and the free amount of each total.
 type levels struct{ limit, free Usage }
 
 // lock locks the ledger, and returns its levels.
@@ -109,14 +111,16 @@ func (l *Ledger) lock() (v levels) {
 	return v
 }
 
-// memory is the level of that total: half of the pool, and less while messages fill the rest. A little is left for light users
-// however many messages there are. Routing messages do not count, or a list of addresses would keep out what it lists.
+// memory returns the limit and the free amount of the total Memory. The limit is half of the pool, and less is free while
+// messages fill the rest. A little is left for light users however many messages there are. Routing messages do not count,
+// because a list of addresses would otherwise keep out the addresses that it lists.
 func (l *Ledger) memory() (limit, free int64) {
 	limit = l.pool.Limit() / 2
 	return limit, min(limit-l.claimed[Memory], max(l.pool.Free()+l.routingBytes+limit/4, limit/64))
 }
 
-// lacking returns the first total of which one of the users may not take what is needed, and that user.
+// lacking finds the first total from which one of the users may not take the needed amount. It returns that total and that
+// user.
 func (v *levels) lacking(need *Usage, users []holding) (t Total, heavy holding, lacks bool) {
 	for t := range totals {
 		for _, u := range users {

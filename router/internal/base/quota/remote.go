@@ -9,9 +9,9 @@ import (
 	"sluice/router/shrink"
 )
 
-// What an address of another interior router takes here, besides its name.
+// The memory that an address of another interior router takes here, besides its name.
 const (
-	// AwakeBytes is for one that is not dormant: the forward.Address, and its entries in the tables.
+	// AwakeBytes is for an address that is not dormant: the forward.Address, and its entries in the tables.
 	AwakeBytes    = 2 << 10
 	locationBytes = 256 // for each router that has it
 )
@@ -24,11 +24,11 @@ type Remote struct {
 
 	refused atomic.Bool
 
-	routers map[string]int64     // what each holds
-	keys    map[string]remoteKey // those with a size
-	maxKeys int                  // see shrink.Map
-	notes   int64                // bytes
-	awake   int64                // bytes, see SetAwake
+	routers map[string]int64     // bytes that each router's addresses take
+	keys    map[string]remoteKey // the addresses for which size returned more than zero
+	maxKeys int                  // peak size of keys, for shrink.Map
+	notes   int64                // bytes charged by Note
+	awake   int64                // bytes charged by SetAwake
 	claimed int64                // bytes of addresses
 }
 
@@ -37,8 +37,8 @@ type remoteKey struct {
 	bytes   int32
 }
 
-// NewRemote returns a Remote without addresses. Size is what an address takes once, besides what it takes for each
-// router. The caller calls Close.
+// NewRemote returns a Remote without addresses. The function size returns the bytes that an address takes once, in addition
+// to the bytes for each router that announces it. The caller must call Close.
 func (l *Ledger) NewRemote(size func(key string) int64) *Remote {
 	return &Remote{
 		ledger: l, holder: l.pool.NewHolder(buffers.Interior, nil), size: size,
@@ -48,8 +48,8 @@ func (l *Ledger) NewRemote(size func(key string) int64) *Remote {
 
 func locationCost(key string) int64 { return locationBytes + int64(len(key)) }
 
-// Take charges an address to a router if there is room. One that is urgent may use all of the reserve. It
-// returns the copy of the key that it keeps, so a key that does not fit is never copied.
+// Take charges an address to a router if there is room. An urgent address may use all of the reserve. Take returns the copy
+// of the key that it keeps, so a key that does not fit is never copied.
 func (r *Remote) Take(router, key string, urgent bool) (kept string, fits bool) {
 	k, known := r.keys[key]
 	need, held := locationCost(key), r.routers[router]
@@ -69,7 +69,7 @@ func (r *Remote) Take(router, key string, urgent bool) (kept string, fits bool) 
 	return r.put(router, key, k, need), true
 }
 
-// Cost is what Take or Put would charge for an address.
+// Cost returns the bytes that Take or Put would charge for an address.
 func (r *Remote) Cost(key string) int64 {
 	_, need := r.lookup(key)
 	return need
@@ -90,7 +90,7 @@ func (r *Remote) Put(router, key string) (kept string) {
 	return r.put(router, key, k, need)
 }
 
-// Held is what the addresses of a router take.
+// Held returns the bytes that the addresses of a router take.
 func (r *Remote) Held(router string) int64 { return r.routers[router] }
 
 func (r *Remote) put(router, key string, k remoteKey, need int64) (kept string) {
@@ -119,8 +119,8 @@ func (r *Remote) Release(router, key string) {
 	r.charge(-freed)
 }
 
-// Note charges n bytes for remembering what was left out, or with n below zero takes them off. They have a bound of
-// their own, so that they do not use up the reserve.
+// Note charges n bytes for remembering addresses that were left out, or releases them if n is negative. These bytes have a
+// limit of their own, so that they do not use up the reserve. Note returns false if they do not fit.
 func (r *Remote) Note(n int64) bool {
 	if limit, _ := r.level(); n > 0 && r.notes+n > limit/lightShare {
 		return false
@@ -130,10 +130,11 @@ func (r *Remote) Note(n int64) bool {
 	return true
 }
 
-// awakeShare is the part of the pool for addresses that are awake although no link uses them.
+// awakeShare divides the pool's limit to give the memory for addresses that are awake (not dormant) although no link uses
+// them.
 const awakeShare = 16
 
-// MaxAwake is how many such addresses there is room for. R may be nil.
+// MaxAwake returns how many addresses may stay awake although no link uses them. The receiver may be nil.
 func (r *Remote) MaxAwake() int {
 	if r != nil && r.ledger.noneAwake.Load() {
 		return 0
@@ -144,7 +145,8 @@ func (r *Remote) MaxAwake() int {
 	return int(r.ledger.pool.Limit() / awakeShare / AwakeBytes)
 }
 
-// SetAwake charges so many of them. They do not count in the total, since they give way. R may be nil.
+// SetAwake sets the number of unused awake addresses whose memory is charged to the pool. They do not count in the total
+// Memory, since they can be made dormant. The receiver may be nil.
 func (r *Remote) SetAwake(addresses int) {
 	if bytes := int64(addresses) * AwakeBytes; r != nil && bytes != r.awake {
 		r.holder.Reserve(bytes - r.awake)
@@ -160,7 +162,8 @@ func (r *Remote) charge(n int64) {
 	r.ledger.claimed[Memory] += n
 }
 
-// listRoom is what the addresses leave of a small pool, so that the largest list of them still fits (see Routing).
+// listRoom is how many bytes of a small pool the addresses leave free, so that the largest routing message with a list of
+// addresses still fits.
 const listRoom = 20_000_000
 
 func (r *Remote) level() (limit, free int64) {
@@ -186,20 +189,21 @@ func (r *Remote) allows(held, need int64) bool {
 // HasRefused reports whether Take has ever refused an address. Any goroutine may call it.
 func (r *Remote) HasRefused() bool { return r.refused.Load() }
 
-// HasRoom reports whether it is worth asking a router for its addresses again: so many fit, or a good part of the total is free.
+// HasRoom reports whether it is worth asking a router for its addresses again: the given number of them would fit, or a
+// good part of the total is free.
 func (r *Remote) HasRoom(router string, addresses int) bool {
 	limit, free := r.level()
 	wanted := min(int64(addresses)*2*locationBytes, limit/lightShare)
 	return limit == 0 || Allows(Router, limit, free-wanted, r.routers[router]+wanted, 0)
 }
 
-// Limit names the limit in a sentence.
+// Limit describes the limit in words, for use in a sentence.
 func (r *Remote) Limit() string {
 	limit, _ := r.level()
 	return Memory.Describe(limit)
 }
 
-// Close releases everything. R may be nil.
+// Close releases everything. The receiver may be nil.
 func (r *Remote) Close() {
 	if r == nil {
 		return

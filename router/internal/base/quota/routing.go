@@ -10,13 +10,13 @@ import (
 const (
 	// minRoutingBytes has room for the largest routing message, and for changes of addresses meanwhile.
 	minRoutingBytes = 18 << 20
-	// alwaysRoutingBytes get in however little memory is free.
+	// alwaysRoutingBytes is how many bytes of routing messages are admitted however little memory is free.
 	alwaysRoutingBytes = 2 << 20
 )
 
-// Routing bounds the large routing messages that a router holds: those that are arriving, those that it has not read
-// yet, and those that wait for a neighbour. A router lists all its addresses in one message, so they come in
-// sizes of up to 16 MiB. One that does not fit is dropped, and the protocol repeats it. It is safe for concurrent use.
+// Routing limits the memory for the large routing messages that a router holds: messages that are arriving, that it has not
+// read yet, or that wait for a neighbour. A router lists all its addresses in one message, so these come in sizes of up to
+// 16 MiB. A message that does not fit is dropped, and the protocol repeats it. Routing is safe for concurrent use.
 type Routing struct {
 	ledger *Ledger
 	holder *buffers.Holder
@@ -25,7 +25,7 @@ type Routing struct {
 	collecting atomic.Bool
 }
 
-// Routing returns the bound of the ledger's router.
+// Routing returns the limiter for the routing messages of the ledger's router.
 func (l *Ledger) Routing() *Routing { return &l.routing }
 
 // Limit is how many bytes the messages may take together; 0 for any number.
@@ -36,7 +36,8 @@ func (r *Routing) Limit() int64 {
 	return 0
 }
 
-// The pool may be exceeded by a part of it that is otherwise left for garbage.
+// Routing messages may exceed the pool's limit by the limit divided by these numbers, while they are held and while they
+// are decoded. They then use memory that is otherwise left for garbage.
 const (
 	heldExcess    = 16
 	decodedExcess = 4
@@ -66,8 +67,8 @@ func (r *Routing) Take(n int64) bool {
 	return true
 }
 
-// Release undoes Take. Where n is much of the memory, that waits for a garbage collection: otherwise the next
-// message would be allocated beside this one.
+// Release undoes Take. If n is an eighth of the memory limit or more, the bytes are released only after a garbage
+// collection: otherwise the next message would be allocated while this one still takes memory.
 func (r *Routing) Release(n int64) {
 	if limit := r.ledger.pool.Limit(); limit == 0 || n < limit/8 {
 		r.release(n)

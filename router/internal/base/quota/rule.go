@@ -13,23 +13,24 @@ const (
 	Mesh   // another interior router, for a total that it applies to its own clients too
 )
 
-// reserves are what a heavy user of each tier leaves free, in parts of reserveUnit.
+// reserves are the shares of a total that a heavy user of each tier must leave free, in units of 1/reserveUnit.
 var reserves = [...]int64{Connection: 16, Router: 12, User: 8, Edge: 6, Tenant: 4, Mesh: 2}
 
 const (
 	reserveUnit = 128
-	// lightShare is the part of what is free up to which a user is light.
+	// lightShare divides the free amount of a total to give the maximum that a light user holds.
 	lightShare = 8
 )
 
-// Allows reports whether a user that holds so much of a total may take need more.
+// Allows reports whether a user of tier t, which already has held of a total, may take need more. Once the free amount is
+// below the tier's reserve, only light users may.
 func Allows(t Tier, limit, free, held, need int64) bool {
 	return need <= free && (!inReserve(t, limit, free) || held+need <= free/lightShare)
 }
 
 func inReserve(t Tier, limit, free int64) bool { return free < limit*reserves[t]/reserveUnit }
 
-// A Total is something of which there is a limited amount.
+// A Total is a limited resource that users share.
 type Total uint8
 
 // The totals. Their numbers are part of the protocol between edge and interior routers.
@@ -52,7 +53,7 @@ func (u *Usage) add(o *Usage, sign int64) {
 	}
 }
 
-// A holding is what a user of some tier has.
+// A holding is the usage of one user, together with the user's tier.
 type holding struct {
 	tier Tier
 	held *Usage

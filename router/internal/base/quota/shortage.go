@@ -6,7 +6,7 @@ import (
 	"sluice/amqp"
 )
 
-// wording describes each total: its name behind an amount, and what a user can do about it.
+// wording describes each total: the words that follow an amount of it, and advice on how to use less.
 var wording = [totals]struct {
 	name, remedy string
 	bytes        bool
@@ -36,8 +36,8 @@ func (t Total) Describe(n int64) string { return t.Amount(n) + " " + wording[t].
 // Remedy says how to use less of the total.
 func (t Total) Remedy() string { return wording[t].remedy }
 
-// name is what a refusal calls the user of a tier. That for an edge router's link is read in its log and by its other
-// clients, to whom "this connection" would mean their own.
+// name returns the words with which a refusal names the user of a tier. The refusal of an edge router's link is read in
+// that router's log and by its other clients, to whom "this connection" would mean their own.
 func (a *Account) name(t Tier, reported bool) string {
 	edge := fmt.Sprintf("edge router %q", a.owner.Container)
 	switch {
@@ -57,10 +57,10 @@ func (a *Account) name(t Tier, reported bool) string {
 	return edge
 }
 
-// minorShare is the part of a limit below which a refused user is not told that it is the cause.
+// minorShare divides a limit to give the usage below which a refusal blames other connections instead of the refused user.
 const minorShare = 100
 
-// refusal says why a link is refused. Reported says that an edge router has told what its client holds.
+// refusal returns the error for a refused link. The flag reported says that an edge router has sent a Report on its client.
 func (a *Account) refusal(t Total, limit int64, heavy holding, reported bool) *amqp.Error {
 	router := "the router"
 	if a.owner.Edge {
@@ -80,8 +80,8 @@ type Culprit struct {
 	Owner
 	Links       int
 	Held        int64
-	Connections int   // of its user
-	UserHeld    int64 // by them
+	Connections int   // number of connections of its user
+	UserHeld    int64 // the amount that those connections hold together
 }
 
 // A Shortage is a total for which links have been refused, and of which no more than the reserve is free.
@@ -92,7 +92,7 @@ type Shortage struct {
 	Culprit Culprit // zero if no connection here holds any
 }
 
-// Shortages returns those that last.
+// Shortages returns the current shortages. It resets the refusal count of each total that has room again.
 func (l *Ledger) Shortages() (list []Shortage) {
 	v := l.lock()
 	defer l.mu.Unlock()

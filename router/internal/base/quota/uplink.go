@@ -6,13 +6,14 @@ import (
 	"sluice/router/internal/base/wire"
 )
 
-// What the ledger of an edge router does for the totals of its interior router.
+// This file has the functions with which the ledger of an edge router helps to share the totals of its interior router.
 
-// A Report is what the client behind a link of an edge router holds there. The interior router believes it: an edge router
-// that lies gets no further than its own tier.
+// A Report is the usage, at an edge router, of the client behind one of that router's links. The interior router trusts it,
+// because an edge router that lies is still limited by its own tier.
 type Report struct{ Connection, User Usage }
 
-// Report returns that for the lightest client of an item. Links that no client has caused, such as auto-links, count as light.
+// Report returns the Report for the lightest client of an item. Links that no client has caused, such as auto-links, count
+// as light.
 func (l *Ledger) Report(of Item) (r Report) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -60,7 +61,7 @@ func parseValues(d *encoding.Decoder) *Report {
 	return r
 }
 
-// uplinkState is what the interior router has refused for lack of room.
+// uplinkState describes the links that the interior router has refused for lack of room.
 type uplinkState struct {
 	waiting int // links
 	reason  string
@@ -73,7 +74,8 @@ func (l *Ledger) SetWaiting(links int, reason string) {
 	l.uplink = uplinkState{links, reason}
 }
 
-// Waiting returns what SetWaiting was told, and who has the most links.
+// Waiting returns the values of the latest SetWaiting. If links are waiting, it also returns the heaviest user of the total
+// Memory.
 func (l *Ledger) Waiting() (links int, reason string, c Culprit) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -86,8 +88,9 @@ func (l *Ledger) Waiting() (links int, reason string, c Culprit) {
 // fewLinks is how many links a client of an edge router may have in any case.
 const fewLinks = 64
 
-// overloadsUplink reports whether the interior router has no room, and a is a heavy user of it. The edge router refuses
-// such a client further addresses itself, since it has answered an attach by the time that the interior router does.
+// overloadsUplink reports whether the interior router has no room, and a is a heavy user of it. The edge router itself
+// refuses further addresses to such a client, since it has already answered the client's attach when the interior router's
+// refusal arrives.
 func (l *Ledger) overloadsUplink(a *Account) bool {
 	return l.uplink.waiting > 0 && a.links >= fewLinks && a.held[Memory] > l.held[Memory]/lightShare
 }

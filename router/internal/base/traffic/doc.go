@@ -13,6 +13,6 @@
 // For Qpid Dispatch and older routers, the console derives the figures from their links. It then misses dynamic
 // addresses, and links that last less than one poll.
 //
-// Half of the room for the names of addresses without clients is reserved for those with failures. When it is full,
-// idle names go after ten seconds.
+// Half of the room for the names of addresses without clients is reserved for addresses with failures. When the room is
+// full, idle names are removed after ten seconds.
 package traffic

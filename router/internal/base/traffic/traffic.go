@@ -61,7 +61,7 @@ const (
 // Closed retains the counts of removed addresses and closed routed links for a while, so that
 // a poller also sees clients that came and went between two polls. The zero value is ready.
 type Closed struct {
-	mu      lock.Mutex[Closed]
+	mu      lock.Mutex[Closed] // guards the fields below
 	entries map[string]*entry
 	bytes   int
 }

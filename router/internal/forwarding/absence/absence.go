@@ -5,19 +5,19 @@ import (
 	"time"
 )
 
-// An Address is what matters of the address.
+// An Address holds the properties of an address that the decision depends on.
 type Address struct {
 	WorkQueue    bool
 	SingleActive bool
-	// NoVacancy says that a receiver's place cannot be kept: that would withhold messages from other receivers,
-	// senders are to fail fast, or memory is short.
+	// NoVacancy says that no placeholder consumer can be kept for the absent receiver: that would withhold messages from
+	// other receivers, senders are to fail fast, or memory is short.
 	NoVacancy bool
 }
 
 // A Receiver says why the last receiver is absent.
 type Receiver uint8
 
-// The receivers.
+// The kinds of absence.
 const (
 	Gone       Receiver = iota // nothing suggests that it returns
 	MayPoll                    // it has left in good order, with messages that are offered again
@@ -25,17 +25,18 @@ const (
 	Reconnects                 // the router has made it reconnect
 )
 
-// A Message says who could do what with a message if it did not wait.
+// A Message classifies a message by its origin, which determines what would happen to it if it did not wait.
 type Message uint8
 
-// The messages.
+// The classes of messages.
 const (
-	None        Message = iota // the question is how long the receiver's place is kept without messages
-	Dispensable                // a broker has it too, or subscribers have got it, whose publisher must not wait
-	FromRouter                 // another router has it, and decides what its sender hears
-	FromEdge                   // likewise, and that is an edge router which has no other way for it
-	FromClient
-	// Unreturnable is FromClient if a release would lose it, and the credit of a link to this address bounds it.
+	None        Message = iota // no message: Wait returns how long the placeholder consumer is kept without messages
+	Dispensable                // a broker has it too, or subscribers have received it and its publisher must not wait
+	FromRouter                 // another router still has it, and decides its sender's outcome
+	FromEdge                   // like FromRouter, but from an edge router that has no other route for it
+	FromClient                 // from a client of this router
+	// Unreturnable is a message from a client that would be lost if it were released. The credit of the client's link to
+	// this address bounds the number of such messages.
 	Unreturnable
 )
 

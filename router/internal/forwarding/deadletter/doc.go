@@ -1,3 +1,3 @@
-// Package deadletter says where the dead letters of a work queue go. The check of a configuration and the running router
-// both ask it, so they agree.
+// Package deadletter determines where the dead letters of a work queue go. The configuration check and the running router
+// both use it, so they agree.
 package deadletter

@@ -7,29 +7,30 @@ import (
 )
 
 const (
-	// Settling is how long a new candidate waits, beyond two round trips. Meanwhile others hear of it, and the messages
-	// that were on their way to its previous receiver go back.
+	// Settling is how long a new candidate waits, in addition to two round trips. Meanwhile other routers learn of it, and
+	// the messages that were on their way to its previous receiver go back.
 	Settling = 250 * time.Millisecond
-	// isolation is how long an edge router waits for a role before it takes itself for cut off.
+	// isolation is how long an edge router waits for a role before it considers itself cut off.
 	isolation = 5 * time.Second
-	// RestartGrace is how long those who are cut off by a router's shutdown wait for it to return. Connectors pause for up to 5 s.
+	// RestartGrace is how long routers that are cut off by another router's shutdown wait for it to return. Connectors
+	// pause for up to 5 s.
 	RestartGrace = 15 * time.Second
 )
 
-// A View is what a router with receivers knows.
+// A View is the state of an election as one router with receivers sees it.
 type View struct {
-	Leads     bool // so far
-	Settled   bool // see Settling
+	Leads     bool // this router has been leading so far
+	Settled   bool // it has been a candidate for long enough (Settling)
 	Elsewhere bool // it knows of an active receiver at another router
 
 	// At an interior router.
 	Outranked bool // there may be an older candidate
-	Displaced bool // and leads
+	Displaced bool // an older candidate leads too
 
 	// At an edge router.
 	Edge    bool
 	Role    links.Role
-	RoleFor time.Duration // for how long it has been that
+	RoleFor time.Duration // how long Role has been unchanged
 	// UplinkStops says that the last role came from a router that was shutting down, and knew of other receivers.
 	UplinkStops bool
 }

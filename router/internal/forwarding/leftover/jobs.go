@@ -12,14 +12,16 @@ import (
 	"sluice/links"
 )
 
-// Jobs outlast both their sender and their worker, and there may be any number of queues, so no mark of an address
-// bounds them. A link that has ended stays charged with its jobs until they end, wherever they wait or are kept.
+// Jobs (work-queue messages) outlast both their sender and their worker, and there may be any number of queues, so no
+// watermark of an address bounds them. A link that has ended stays charged with its jobs until they end, wherever they wait
+// or are kept.
 
 const (
-	// About what jobs keep alive of their link and its connection.
+	// The approximate memory of an ended link, and of its connection, that its jobs keep alive.
 	endedLinkBytes  = 1 << 10
 	connectionBytes = 7 << 10
-	// recountPause is how long a recount is good for, per link, so that recounts take little of the CPU time.
+	// recountPause is how long a recount stays valid for each link that it has counted, so that recounts take little of the
+	// CPU time.
 	recountPause = 10 * time.Microsecond
 )
 
@@ -27,12 +29,13 @@ const (
 type jobSum struct {
 	links    int
 	bytes    int64
-	largest  int64 // the bytes of its largest part
+	largest  int64 // the bytes of the largest sum of the next narrower scope
 	excess   int64 // the bytes that count against the allowance
-	atWorker bool  // a link has had the exemption of this queue; see count
+	atWorker bool  // a link to this queue has used the exemption for queues with a worker (count)
 }
 
-// weight counts the largest part as at most a quarter of the mark, so that it does not stop the others. S may be nil.
+// weight returns the bytes of the sum, counting its largest part as at most a quarter of the watermark, so that this part
+// alone does not stop the others. The receiver may be nil.
 func (s *jobSum) weight(mark int64) int64 {
 	if s == nil {
 		return 0
@@ -42,7 +45,8 @@ func (s *jobSum) weight(mark int64) int64 {
 
 func (s *jobSum) exceeds(allowance int64) bool { return s != nil && s.excess >= allowance }
 
-// A Queue is the address that has got all messages of a link. The zero value stands for several.
+// A Queue is the address that has received all messages of a link. The zero value means that they went to several
+// addresses.
 type Queue struct {
 	Key  string
 	Gate func() links.Gate // takes no lock
@@ -53,11 +57,12 @@ type jobLink struct {
 	link      *links.Receiver
 	queue     Queue
 	meanBytes int64     // of its messages
-	excess    bool      // it ended beyond the mark
+	excess    bool      // it ended beyond the watermark, so its jobs count against the allowance
 	sums      []*jobSum // each is a part of the next
 }
 
-// count adds the link to its sums, unless it is done.
+// count adds the memory of the link's jobs to its sums. If the link has neither jobs nor undelivered messages left, it adds
+// nothing and returns true.
 func (c *jobCharges) count(l jobLink) (done bool) {
 	unrouted := l.link.Undelivered() > 0 // read first, since pending messages become jobs later
 	jobs := l.link.Jobs()
@@ -72,7 +77,8 @@ func (c *jobCharges) count(l jobLink) (done bool) {
 			bytes += connectionBytes
 		}
 	}
-	// One link for each queue with a worker spends no allowance, or busy workers would use it up and could then not send.
+	// For each queue with a worker, one link spends no allowance unless memory is nearly full. Otherwise busy workers would
+	// use the allowance up and could then not send.
 	excess := l.excess
 	if own := l.sums[0]; excess && !own.atWorker && l.queue.Gate != nil && l.queue.Gate() == links.GateOpen {
 		own.atWorker, excess = true, nearlyFull(l.link.Conn().Holder().Pool())
@@ -89,12 +95,12 @@ func (c *jobCharges) count(l jobLink) (done bool) {
 	return false
 }
 
-// jobCharges is the part of a Ledger for jobs. It is guarded by the lock of that.
+// jobCharges is the part of a Ledger that counts jobs. It is guarded by Ledger.mu.
 type jobCharges struct {
 	links     []jobLink
 	sums      map[Account]*jobSum
-	counted   map[*transport.Conn]bool
-	goodUntil int64 // by clock.Now
+	counted   map[*transport.Conn]bool // connections whose memory the sums already include
+	goodUntil int64                    // the latest recount is valid until then, by clock.Now
 }
 
 func (c *jobCharges) add(r *links.Receiver, user Account, queue Queue, excess bool) {
@@ -116,7 +122,7 @@ func (c *jobCharges) add(r *links.Receiver, user Account, queue Queue, excess bo
 	c.links = append(c.links, l)
 }
 
-// recount takes off the jobs that have ended.
+// recount recomputes all sums, and forgets the links whose jobs have ended.
 func (c *jobCharges) recount() {
 	for _, s := range c.sums {
 		*s = jobSum{}
@@ -130,12 +136,12 @@ func (c *jobCharges) recount() {
 	}
 }
 
-// gate decides for a new link while memory is scarce. The mark falls with the available memory, so the heaviest user
-// stops first, and leaves a quarter of it to the others.
+// gate returns the credit gate for a new link while memory is scarce. The watermark falls with the available memory, so the
+// heaviest user stops first, and leaves a quarter of that memory to the others.
 func (c *jobCharges) gate(user Account, target string, memory *buffers.Pool) links.Gate {
 	mark := max(3*memory.Available(), MinHighBytes)
 	if memory.Limit() == 0 {
-		mark = 2 * defaultMemory // links are limited from half of the mark
+		mark = 2 * defaultMemory // links are limited from half of the watermark
 	}
 	atTarget, lastResort := c.sums[user.within(targetJobs, target)], nearlyFull(memory)
 	own := atTarget.weight(mark)
@@ -161,8 +167,8 @@ func nearlyFull(memory *buffers.Pool) bool {
 	return memory.Limit() != 0 && memory.Free() < memory.Limit()/8
 }
 
-// limitsJobs reports whether jobs can hold back a link now. Without a memory limit they hold back only anonymous ones,
-// which can make queues without any worker.
+// limitsJobs reports whether jobs can currently hold back a link to target. Without a memory limit they hold back only
+// anonymous links, which can create queues without any worker.
 func limitsJobs(target string, memory *buffers.Pool) bool {
 	if memory.Limit() == 0 {
 		return target == ""
@@ -170,23 +176,24 @@ func limitsJobs(target string, memory *buffers.Pool) bool {
 	return Exhausted(Account{}, memory)
 }
 
-// A restraint says how far jobs hold back a new link. Stopping all at the mark would stop workers that send, and then
-// nothing drains. So links go on to where their messages get through, with an allowance for what they leave regardless.
+// A restraint says how strongly leftover jobs hold back a new link. Stopping all links at the watermark would stop workers
+// that send, and then nothing would drain. So links may still send to targets where their messages get through, and the
+// jobs that they leave anyway count against an allowance.
 type restraint uint8
 
 const (
 	unrestrained restraint = iota
-	slowed
-	beyondMark
-	rejecting   // half of the allowance is spent
-	workersOnly // all of it is
-	stopped
+	slowed                 // the link gets limited credit
+	beyondMark             // the link gets credit only while neither it nor its target has jobs
+	rejecting              // half of the allowance is spent: jobs of anonymous links that would wait are rejected
+	workersOnly            // the allowance is spent: only connections that hold an unsettled message get credit
+	stopped                // the link gets no credit
 )
 
-// allowanceDivisor gives a user's allowance from the memory limit. A tenant has twice as much.
+// allowanceDivisor divides the memory limit to give a user's allowance. A tenant has twice as much.
 const allowanceDivisor = 32
 
-// workersFactor is how many times that a user may spend on connections that hold a message.
+// workersFactor is how many times its allowance a user may spend on connections that hold an unsettled message.
 const workersFactor = 3
 
 func (a Account) restraint(r *links.Receiver) restraint {
@@ -225,19 +232,19 @@ func (c *jobCharges) restraint(a Account, target string, memory *buffers.Pool) r
 	return beyondMark
 }
 
-// ownsJobs reports whether the user answers for the jobs of r.
+// ownsJobs reports whether the jobs of r are charged to the user.
 func (a Account) ownsJobs(r *links.Receiver) bool {
 	p := r.Peer()
 	return a.ledger != nil && r.Endpoint() != nil && !p.Private && !p.Router && !p.Broker
 }
 
-// A JobOwner is a user whose new links are held back for jobs.
+// A JobOwner is a user whose new links are held back because of leftover jobs.
 type JobOwner struct {
 	Tenant, User string
 	Bytes        int64
 }
 
-// JobOwners lists them, in no order.
+// JobOwners returns the users whose new links are held back because of leftover jobs, in no particular order.
 func (l *Ledger) JobOwners(memory *buffers.Pool) []JobOwner {
 	l.mu.Lock()
 	defer l.mu.Unlock()

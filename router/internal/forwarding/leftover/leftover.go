@@ -11,9 +11,9 @@ import (
 	"sluice/router/internal/base/lock"
 )
 
-// A Ledger has the users of a router who have left too much behind. The zero value is empty.
+// A Ledger records, for one router, the messages that each user's departed links have left behind. The zero value is empty.
 type Ledger struct {
-	mu      lock.Mutex[Ledger]
+	mu      lock.Mutex[Ledger] // guards the fields below, and those of each user
 	users   map[accountKey]*user
 	jobs    jobCharges
 	orphans map[Orphan]*transport.Conn
@@ -22,13 +22,13 @@ type Ledger struct {
 }
 
 type user struct {
-	addresses int // that are full
+	addresses int // number of full addresses that the user is charged with
 	waiting   map[*links.Receiver]struct{}
 
-	backlogs  map[Backlog]float64 // see SetBacklog
+	backlogs  map[Backlog]float64 // the fraction of a high watermark that each backlog takes
 	shares    float64             // their sum
-	over      bool
-	goodUntil int64 // see hasBacklogs
+	over      bool                // shares has reached 1, and has not yet fallen to half
+	goodUntil int64               // hasBacklogs does not recount before this time, by clock.Now
 }
 
 func (u *user) blocked() bool { return u.addresses > 0 || u.over }
@@ -43,11 +43,11 @@ type Account struct {
 type accountKey struct {
 	tenant, user   string
 	router, target string
-	routed         bool // what routed links have left holds back no anonymous link
+	routed         bool // the leftovers of routed links hold back no anonymous link
 	scope          scope
 }
 
-// A scope says what an account is for. The zero value is for the backlogs that hold back links.
+// A scope says which kind of leftovers an account counts. The zero value is for the backlogs that hold back links.
 type scope uint8
 
 const (
@@ -70,25 +70,26 @@ func (a Account) within(s scope, target string) Account {
 	return a
 }
 
-// Account returns that of a user. Tenants share none.
+// Account returns the account of a user. Users with the same name in different tenants have different accounts.
 func (l *Ledger) Account(tenant, user string) Account {
 	return Account{l, accountKey{tenant: tenant, user: user}}
 }
 
-// A Backlog is something that a departed client has left where no address of this router has a mark for it.
+// A Backlog is a set of messages that a departed client has left where no address of this router has a watermark for them.
 type Backlog interface {
 	// Recount calls SetBacklog. It is called under no lock of an address, at least once a second.
 	Recount()
 }
 
-// Charge counts one more full address. It calls GateChanged when it has room again.
+// Charge charges the user with one more full address. The address calls GateChanged when it has room again.
 func (a Account) Charge() { a.update(nil, func(u *user) { u.addresses++ }) }
 
 // GateChanged undoes one Charge.
 func (a Account) GateChanged(by *transport.Conn) { a.update(by, func(u *user) { u.addresses-- }) }
 
-// SetBacklog records which share of a high mark b takes; 0 when it is gone. The backlogs of a user count as
-// a full address from when their shares add up to 1 until they are down to half. It reports whether they do.
+// SetBacklog records which fraction of a high watermark b takes; 0 when it is gone. The backlogs of a user count as a full
+// address from when their fractions add up to 1 until they are down to half. SetBacklog reports whether they currently
+// count as one.
 func (a Account) SetBacklog(b Backlog, share float64, by *transport.Conn) (over bool) {
 	a.update(by, func(u *user) {
 		u.shares += share - u.backlogs[b]
@@ -117,14 +118,15 @@ func (a Account) Recount() {
 	}
 }
 
-// scheduleSweep is called under l.mu.
+// scheduleSweep schedules recountAll in one second, unless it is already scheduled or the ledger is closed. The caller
+// holds l.mu.
 func (l *Ledger) scheduleSweep() {
 	if l.sweep == nil && !l.closed {
 		l.sweep = time.AfterFunc(time.Second, l.recountAll)
 	}
 }
 
-// recountAll brings all backlogs up to date. Those that remain schedule the next sweep.
+// recountAll brings all backlogs and jobs up to date. If any remain, the next sweep is scheduled.
 func (l *Ledger) recountAll() {
 	var list []Backlog
 	l.mu.Lock()
@@ -183,14 +185,15 @@ func (a Account) Wait(r *links.Receiver) (waits bool) {
 }
 
 const (
-	// maxBacklogs is the most that one user may have, since each is swept every second.
+	// maxBacklogs is the maximum number of backlogs of one user. It is limited because each backlog is recounted every
+	// second.
 	maxBacklogs = 4096
 	// defaultMemory is how many bytes of messages a router without a memory limit holds before users are Exhausted.
 	defaultMemory = 256 << 20
 )
 
-// Exhausted reports whether the limited links of a user must stop entirely. They do when half of the memory is in use, so
-// that other clients keep their quotas.
+// Exhausted reports whether the limited links of a user must stop entirely. They must when the user has maxBacklogs
+// backlogs, or when half of the memory is in use, so that other clients keep their quotas.
 func Exhausted(a Account, memory *buffers.Pool) (exhausted bool) {
 	a.with(func(u *user) { exhausted = len(u.backlogs) >= maxBacklogs })
 	if memory.Limit() == 0 {
@@ -199,7 +202,7 @@ func Exhausted(a Account, memory *buffers.Pool) (exhausted bool) {
 	return exhausted || memory.Free() < memory.Limit()/2
 }
 
-// Forget is for a link that leaves, and may have waited.
+// Forget removes a departing link from the links that Wait has registered, if it is among them.
 func (a Account) Forget(r *links.Receiver) {
 	a.with(func(u *user) { delete(u.waiting, r) })
 }

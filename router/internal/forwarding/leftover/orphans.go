@@ -8,7 +8,7 @@ type Orphan interface {
 	Abandon()
 }
 
-// Adopt has Close abandon o, unless Disown is called first. The connection is that of its client.
+// Adopt registers o, so that Close abandons it unless Disown is called first. The connection is that of its client.
 func (a Account) Adopt(o Orphan, conn *transport.Conn) {
 	if l := a.ledger; l != nil {
 		l.mu.Lock()
@@ -20,7 +20,7 @@ func (a Account) Adopt(o Orphan, conn *transport.Conn) {
 	}
 }
 
-// Disown is for an Orphan that has ended.
+// Disown unregisters an Orphan that has ended.
 func (a Account) Disown(o Orphan) {
 	if l := a.ledger; l != nil {
 		l.mu.Lock()

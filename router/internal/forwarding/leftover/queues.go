@@ -6,17 +6,18 @@ import (
 	"sluice/buffers"
 )
 
-// An anonymous link can make a work queue with each message that it has credit for. That takes more memory than its
-// connection is charged, and at an edge router a link on the uplink. So it is a Backlog until it has a worker or no jobs.
+// An anonymous link can create a work queue with each message that it has credit for. Such a queue takes more memory than
+// the link's connection is charged, and at an edge router also a link on the uplink. So the queue counts as a Backlog until
+// it has a worker or no jobs.
 
 const (
 	// memoryPerQueue is how many bytes of a small memory limit allow a user one such queue.
 	memoryPerQueue = 16 << 10
-	// shortQueues is how many a user may have while memory is short.
+	// shortQueues is how many such queues a user may have while memory is short.
 	shortQueues = 256
 )
 
-// queueAccounts returns those for the queues of the user and of the tenant. They hold back no link.
+// queueAccounts returns the accounts that count the queues of the user and of the tenant. These accounts hold back no link.
 func (a Account) queueAccounts() [2]Account {
 	return [...]Account{a.within(userQueues, ""), a.within(tenantQueues, "")}
 }
@@ -46,12 +47,13 @@ func (a Account) AdmitQueue(memory *buffers.Pool) *amqp.Error {
 			return amqp.Errorf(amqp.CondResourceLimitExceeded,
 				"jobs already wait at %d work queues without a worker; start their workers, or give the jobs a ttl", limit)
 		}
-		limit += limit / 4 // one user leaves some to the others
+		limit += limit / 4 // the tenant's limit is higher, so that one user leaves room for the others
 	}
 	return nil
 }
 
-// hasBacklogs reports whether the account has at least n, by a recent count.
+// hasBacklogs reports whether the account has at least n backlogs. Before it reports true, it recounts them unless it has
+// done so recently.
 func (a Account) hasBacklogs(n int) (has bool) {
 	stale := false
 	a.with(func(u *user) {

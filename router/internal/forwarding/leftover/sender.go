@@ -12,10 +12,11 @@ const (
 	maxRetry = time.Second
 )
 
-// A Sender limits a new link for what its user has left behind. It is guarded by the lock of the link's connection.
+// A Sender limits the credit of a new link because of the messages that its user has left behind. It is guarded by the lock
+// of the link's connection.
 type Sender struct {
 	admitted  bool
-	restraint restraint // at the last Gate
+	restraint restraint // as of the last call of Gate
 
 	// A link can wait for several addresses, a broker or memory, so it polls.
 	retry   transport.Timer
@@ -25,8 +26,8 @@ type Sender struct {
 // Admitted reports whether the gate has been open. From then on, only its credit and its connection's quota bound the link.
 func (s *Sender) Admitted() bool { return s.admitted }
 
-// Gate narrows the gate of a link that is not admitted. Backlog says that jobs wait at its target. A link that gets no
-// credit is woken to ask again.
+// Gate narrows the credit gate of a link that is not admitted yet. The flag backlog says that jobs wait at the link's
+// target. A link that gets no credit is woken by a timer to ask again.
 func (s *Sender) Gate(r *links.Receiver, user Account, gate links.Gate, backlog bool) links.Gate {
 	s.restraint = user.restraint(r)
 	switch {
@@ -47,13 +48,15 @@ func (s *Sender) Gate(r *links.Receiver, user Account, gate links.Gate, backlog 
 	return gate
 }
 
-// holdsMessage reports whether the client has an unsettled message. It may have to send before it can finish that.
+// holdsMessage reports whether the client has received a message that it has not settled. It may have to send before it can
+// settle that message.
 func holdsMessage(c *transport.Conn) (holds bool) {
 	c.Sessions(func(s *transport.Session) { holds = holds || s.OldestSent() != nil })
 	return holds
 }
 
-// Rejects reports whether a job of an anonymous link must not wait. It may always wait behind those of the same link.
+// Rejects reports whether a job of an anonymous link must be rejected if it would have to wait. A job may always wait
+// behind other jobs of the same link.
 func (s *Sender) Rejects(r *links.Receiver, user Account) bool {
 	return s.restraint >= beyondMark && r.Jobs() == 0 && user.restraint(r) >= rejecting
 }

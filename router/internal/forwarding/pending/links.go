@@ -8,10 +8,10 @@ import (
 // A linkTable has the links of a connection that have pending messages. It is kept in transport.Conn.Unrouted.
 type linkTable map[transport.Link]*linkState
 
-// A linkState is what one link has in all queues.
+// A linkState counts the pending messages of one link in all queues.
 type linkState struct {
 	messages map[links.WaitReason]int
-	after    func() // see AfterLast
+	after    func() // called when the link has no pending messages left (AfterLast)
 }
 
 func tableOf(conn *transport.Conn) linkTable {
@@ -44,7 +44,7 @@ func Count(r *links.Receiver) (n int) {
 	return n
 }
 
-// AfterLast has f called when the last pending message of r has been routed or dropped. It replaces an earlier
+// AfterLast registers f to be called when the last pending message of r has been routed or dropped. It replaces an earlier
 // function. Holds(r) must be true.
 func AfterLast(r *links.Receiver, f func()) { tableOf(r.Conn())[r].after = f }
 

@@ -43,13 +43,13 @@ type entry struct {
 	route any
 }
 
-// Len is the number of messages. It may be called from anywhere.
+// Len is the number of messages. It may be called from any goroutine.
 func (q *Queue) Len() int { return int(q.messages.Load()) }
 
-// Bytes is their size, as far as they have arrived. It may be called from anywhere.
+// Bytes is the total size of the messages, as far as they have arrived. It may be called from any goroutine.
 func (q *Queue) Bytes() int64 { return q.bytes.Load() }
 
-// AddressOf returns the address of the messages that wait at a place, if that is a Queue.
+// AddressOf returns the address that the messages in place were sent to, if place is a Queue.
 func AddressOf(place links.Address) (name string, isQueue bool) {
 	q, isQueue := place.(interface{ address() string })
 	if !isQueue {
@@ -60,7 +60,7 @@ func AddressOf(place links.Address) (name string, isQueue bool) {
 
 func (q *Queue) address() string { return q.Address }
 
-// Add takes messages that have not been forked.
+// Add queues messages with the given route. They must not have been forked (split into shares for several addresses).
 func (q *Queue) Add(route any, batch ...*links.Delivery) {
 	for _, d := range batch {
 		d.EnterByName(false)
@@ -194,7 +194,8 @@ func (q *Queue) uncount(d *links.Delivery) {
 	q.messages.Add(-int64(d.Left()))
 }
 
-// unbound has the methods of links.Address that concern messages with a receiver. They are never called for a pending one.
+// unbound has the methods of links.Address that concern messages with a receiver. They are never called for a pending
+// message.
 type unbound struct{}
 
 func (unbound) Retry(*links.Delivery, *transport.Conn)    {}

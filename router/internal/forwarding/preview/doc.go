@@ -1,2 +1,2 @@
-// Package preview has the snapshots in which the data plane tells a trace where a message would go.
+// Package preview has the snapshots with which the data plane shows a trace where a message would go.
 package preview

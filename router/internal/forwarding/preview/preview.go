@@ -11,17 +11,17 @@ import (
 type Address struct {
 	Destinations []Destination
 	Waiting      int
-	Full         bool // over its high mark
+	Full         bool // over its high watermark
 	Delegates    bool // this edge router leaves the choice of a receiver to its interior router
 	Reaches      bool // an edge router at which the messages enter is told that there are receivers
 }
 
 // A Destination is a link of this router, or the receivers behind a next hop.
 type Destination struct {
-	Link    *links.Sender // one of both
-	Hop     *links.Hop
-	Side    *links.Side
-	Routers []string // behind Hop, those with receivers
+	Link    *links.Sender // exactly one of Link and Hop is set
+	Hop     *links.Hop    // the next-hop router
+	Side    *links.Side   // the edge connection that it lies behind, if any
+	Routers []string      // the routers behind Hop that have receivers
 	Filter  *filter.Filter
 	Cost    uint32
 
@@ -29,17 +29,17 @@ type Destination struct {
 
 	ByName   bool // messages are addressed to the one router in Routers
 	Farther  bool // the address is closest, and another destination is nearer
-	Skipped  bool // as too slow
-	Occupied bool // by a large message
-	AtQuota  bool // for redelivery
-	Full     bool // no more may be on their way
+	Skipped  bool // it is skipped because it is too slow
+	Occupied bool // it is busy with a large message
+	AtQuota  bool // it has reached its redelivery quota
+	Full     bool // no more messages may be in flight to it
 }
 
 // A Subscription is a wildcard, shared or JMS subscription.
 type Subscription struct {
 	Key    string // of its hidden address
 	Spec   subscription.Spec
-	Filter *filter.Filter // of a shared one
+	Filter *filter.Filter // the filter of a shared subscription
 }
 
 // A Binding leads from an exchange to an address.

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// A relation is what a neighbour is to this router.
+// A relation says how a neighbour is related to this router.
 type relation int
 
 const (
@@ -31,7 +31,7 @@ func (r relation) format() format {
 	return formatEdge
 }
 
-// separator is between the rules and the sections. JSON as it is written here has none.
+// separator separates the rules from the sections. The JSON that this package writes contains no newline.
 const separator = "\n"
 
 func (f format) encode(rules map[string]Rule, sections []Section) snapshot {

@@ -20,14 +20,14 @@ const (
 // A Monitor compares a router's rules with those of its neighbours.
 type Monitor struct {
 	wake chan struct{}
-	// Sections, if set before Run, returns the sections besides addresses, or false if they are as at its last call.
-	// Run calls it after SectionsChanged.
+	// Sections, if set before Run, returns the sections other than addresses, or false if they have not changed since its
+	// last call. Run calls it after SectionsChanged.
 	Sections func() ([]Section, bool)
 
 	mu       lock.Mutex[Monitor] // guards the fields below
 	rules    map[string]Rule
 	sections []Section
-	outdated bool              // sections may be
+	outdated bool              // sections may be out of date
 	encoded  [formats]snapshot // of rules and sections; zero if outdated
 	peers    map[*Peer]bool
 }

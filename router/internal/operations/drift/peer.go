@@ -40,14 +40,14 @@ type Peer struct {
 	// Guarded by the Monitor's lock.
 	sent, remote snapshot
 	settled      bool                     // the transfer on out has an outcome
-	differences  map[Difference]time.Time // to when each was found
+	differences  map[Difference]time.Time // when each difference was found
 
-	compared [2]uint64 // the local and remote digests of differences; Run's
+	compared [2]uint64 // the local and remote digests that differences was computed from; only Run uses it
 }
 
 // PeerOptions describe a connection to another router.
 type PeerOptions struct {
-	SelfEdge, Edge bool // whether this router, or either, is an edge router
+	SelfEdge, Edge bool // whether this router is an edge router, and whether either end is
 	// Restricted peers are not sent the settings, which name addresses that they may not know of.
 	Restricted func() bool
 	// Grace is how long a difference must last to be reported, where changes reach all routers by themselves.
@@ -144,7 +144,7 @@ func (p *Peer) send(c *transport.Conn, rules snapshot) {
 	p.out = session
 	text := rules.text
 	if p.Restricted() {
-		text = withheld // which still makes the peer send its own
+		text = withheld // the peer still sends its own settings in reply
 	}
 	message, _ := (&messaging.Message{Body: text}).Append(nil) // a string can be encoded
 	done := func(messaging.DeliveryState) { p.monitor.change(func() { p.sent, p.settled = rules, true }) }
@@ -154,7 +154,8 @@ func (p *Peer) send(c *transport.Conn, rules snapshot) {
 	}
 }
 
-// endTransfer ends the session of send, which the callback for its outcome may not do.
+// endTransfer ends the session that send has begun. The callback for the transfer's outcome is not allowed to do that
+// itself.
 func (p *Peer) endTransfer(*transport.Conn) {
 	p.out.End(nil)
 	p.out = nil

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// The kinds of what is compared.
+// The kinds of sections that are compared.
 const (
 	Address   = "address"
 	LinkRoute = "linkRoute" // its Part is the direction
@@ -32,7 +32,8 @@ type Section struct {
 	Key
 	// Local says that the section serves this router's own listeners or connectors, so that others need not have it.
 	Local bool `json:"l,omitempty"`
-	// Attributes have no default: one that either router does not send is not compared. See Digest for lists.
+	// Attributes have no default: an attribute that either router does not send is not compared. A list is sent as its
+	// Digest.
 	Attributes map[string]string `json:"a,omitempty"`
 }
 
@@ -53,8 +54,8 @@ func compareKeys(a, b Key) int {
 
 type sectionSet map[Key]Section
 
-// decodeSections returns nil if there are no usable sections. For a neighbour's text, local is this router's sections. It then
-// keeps only a few of the others, without attributes.
+// decodeSections returns nil if there are no usable sections. For a neighbour's text, local is this router's sections. Of
+// the sections that this router lacks, it then keeps at most maxExtraSections, without attributes.
 func decodeSections(text string, local sectionSet) sectionSet {
 	d := json.NewDecoder(strings.NewReader(text))
 	if open, _ := d.Token(); open != json.Delim('[') {
@@ -121,7 +122,8 @@ func compareSections(local sectionSet, neighbour string, r relation) (list []Dif
 // PolicyEnabled is the attribute of Policy without which the vhosts have no effect.
 const PolicyEnabled = "enableVhostPolicy"
 
-// standsAlone is false for a section whose difference would only follow from another.
+// standsAlone reports whether a section is worth comparing. It is not if its difference would only follow from another
+// difference.
 func standsAlone(key Key, local, remote sectionSet) bool {
 	policy, vhost := Key{Kind: Policy}, Key{Kind: Vhost, Name: key.Name}
 	switch {

@@ -9,6 +9,6 @@
 //	        are detached. Messages that still come from other routers wait.
 //	Resume  After the receivers have had time to return, senders and incoming auto-links attach.
 //
-// Resume without Switch abandons the change. A router does that itself if the command falls silent.
-// It switches by itself if the address is idle and no client can notice (handover.go).
+// Resume without Switch abandons the change. A router does that itself if the command stops sending requests. A router
+// switches by itself if the address is idle and no client can notice (handover.go).
 package reattach

@@ -12,28 +12,29 @@ import (
 const (
 	// handoverTimeout is how long messages wait for the auto-links of an address that has changed by itself.
 	handoverTimeout = 10 * time.Second
-	// handoverInterval is how often those are checked.
+	// handoverInterval is how often handovers in progress are checked.
 	handoverInterval = 20 * time.Millisecond
 )
 
-// A handover replaces idle addresses unasked. Other routers may send at any moment, so the addresses stay
-// announced, and their messages are postponed until the new ones have the destinations of the old.
+// A handover replaces idle addresses without a command. Other routers may send at any moment, so the addresses stay
+// announced, and their messages are postponed until the new addresses have the destinations of the old.
 type handover struct {
-	names      []string // that are paused: of the addresses, and of the exchanges that feed them
+	names      []string // the paused names: the address first, then the exchanges that feed it
 	old        []*forward.Address
 	successors []successor
 	deadline   time.Time
 }
 
-// A successor is what a new address needs before it gets messages.
+// A successor lists the destinations that a new address needs before it gets messages.
 type successor struct {
 	name      address.Address
-	autoLinks int              // outgoing
-	remote    bool             // receivers at other routers
-	announced *forward.Address // nil unless the old one was announced
+	autoLinks int              // number of outgoing auto-links
+	remote    bool             // it needs receivers at other routers
+	announced *forward.Address // nil unless the old address was announced
 }
 
-// handOver begins the handovers of addresses that are still idle once nothing can reach them.
+// handOver pauses the addresses, waits until no message can reach them any more, and then replaces the addresses that are
+// still idle.
 func (m *Manager) handOver(list []*handover, now time.Time) {
 	if len(list) == 0 {
 		return
@@ -78,7 +79,8 @@ func (m *Manager) handOver(list []*handover, now time.Time) {
 	m.finishHandovers(now)
 }
 
-// treatment is that of an address which an auto-link makes, even if it is unavailable to clients.
+// treatment returns the treatment that an address gets when an auto-link creates it, which is possible even if it is
+// unavailable to clients.
 func (m *Manager) treatment(name address.Address) forward.Treatment {
 	t, _ := m.rules.Explicit(name)
 	if t.Distribution == forward.Unavailable {
@@ -95,7 +97,7 @@ func (m *Manager) noticed(h *handover) bool {
 	if !slices.ContainsFunc(h.old, func(a *forward.Address) bool { return autoLinks(a) > 0 }) {
 		return false
 	}
-	for _, exchange := range h.names[1:] { // whose links with a target are not stopped
+	for _, exchange := range h.names[1:] { // links that have the exchange as their target are not paused
 		for _, a := range m.table.Changes().Phases(exchange) {
 			if in, _ := a.Control().Links(); len(in) > 0 {
 				return true
@@ -111,7 +113,7 @@ func autoLinks(a *forward.Address) int {
 	return len(slices.DeleteFunc(out, func(l *links.Sender) bool { return l.Info().Class != links.Endpoint }))
 }
 
-// finishHandovers ends those that are complete or overdue.
+// finishHandovers ends the handovers that are complete or overdue.
 func (m *Manager) finishHandovers(now time.Time) {
 	m.handovers = slices.DeleteFunc(m.handovers, func(h *handover) bool {
 		if now.Before(h.deadline) && slices.ContainsFunc(h.successors, m.lacks) {

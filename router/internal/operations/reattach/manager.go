@@ -21,7 +21,7 @@ const (
 	pauseTimeout = 15 * time.Second
 	// attachTimeout is how long an attach waits at most. The transport's own timeout is not retryable, and comes later.
 	attachTimeout = 25 * time.Second
-	// idleTime is how long an address must be without messages before it is switched unasked.
+	// idleTime is how long an address must be without messages before it is switched without a command.
 	idleTime = 2 * time.Second
 	// pollInterval is how often pending changes are checked.
 	pollInterval = time.Second
@@ -40,7 +40,7 @@ type Rules interface {
 	Explicit(address.Address) (forward.Treatment, bool)
 }
 
-// A Router is what a Manager needs of the rest of its router.
+// A Router has the operations that a Manager needs from the rest of its router.
 type Router interface {
 	// ExchangesFeeding returns the addresses of the exchanges whose messages can reach any of the names.
 	ExchangesFeeding(names []string) []string
@@ -63,16 +63,16 @@ type Manager struct {
 	traffic map[string]activity // of pending changes, by name
 
 	handovers   []*handover
-	handingOver map[string]int // how many of them have paused each name
+	handingOver map[string]int // number of handovers that have paused each name
 }
 
-// A change is what is pending for one name.
+// A change is the pending change of the addresses with one name.
 type change struct {
 	stale    []*forward.Address
 	disputed bool // other routers still announce the old distribution
 }
 
-// activity is how many messages an address has had, and since when.
+// activity is how many messages an address has received, and since when that number has been unchanged.
 type activity struct {
 	messages uint64
 	since    time.Time
@@ -161,7 +161,8 @@ func (m *Manager) addresses(name string, c change) []*forward.Address {
 	return list
 }
 
-// check does what needs no command, and reports whether something is left to watch.
+// check does the work that needs no command: it times out pauses and waiting attaches, and hands over idle addresses. It
+// reports whether anything is left to poll.
 func (m *Manager) check() bool {
 	now := time.Now()
 	for name, p := range m.paused {
@@ -214,7 +215,7 @@ func inUse(a *forward.Address) bool {
 	if backlog(a) > 0 || slices.ContainsFunc(in, attachedByPeer) || slices.ContainsFunc(out, attachedByPeer) {
 		return true
 	}
-	// What is on its way down to an edge router is lost with the link, unless the interior router has kept it.
+	// Messages in flight to an edge router are lost with the link, unless the interior router has kept them.
 	return slices.ContainsFunc(in, func(l *links.Receiver) bool {
 		return l.Peer().Router && (a.Distribution == forward.Multicast || !l.Peer().MeshCredit)
 	})
@@ -351,7 +352,7 @@ func (m *Manager) awaitedReceivers() map[*transport.Conn]bool {
 	return conns
 }
 
-// resumeAll lets go of the messages that wait, when the router ends.
+// resumeAll ends all pauses and handovers when the router shuts down, so that no message keeps waiting.
 func (m *Manager) resumeAll() {
 	for name := range m.paused {
 		m.resume(name)

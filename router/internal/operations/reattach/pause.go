@@ -17,7 +17,7 @@ func Requested(err *amqp.Error) bool {
 	return err != nil && err.Condition == Err.Condition && err.Description == Err.Description
 }
 
-// grace, and graceRoundTrips on top, is how long a sender may take to drain, and to answer a detach.
+// A sender has grace plus graceRoundTrips round trips to drain, and the same time to answer a detach.
 const (
 	grace           = time.Second
 	graceRoundTrips = 4
@@ -51,7 +51,7 @@ type sender struct {
 
 // A pause is the time during which an address takes no messages from its senders.
 type pause struct {
-	renewed       time.Time // by the command
+	renewed       time.Time // when the command last renewed the pause
 	attachesSince time.Time // no waiting attach is older
 	senders       map[*links.Receiver]*sender
 }
@@ -63,7 +63,7 @@ func (p *pause) advance(list []*forward.Address, now time.Time) (left int64) {
 	for _, a := range list {
 		in, _ := a.Control().Links()
 		for _, l := range in {
-			if l.Info().Key != a.Key { // a twin also lists the senders of its address
+			if l.Info().Key != a.Key { // a twin (fallback address) also lists the senders of its main address
 				continue
 			}
 			locked(l, func() {
@@ -84,7 +84,7 @@ func (p *pause) step(l *links.Receiver, now time.Time) (finished bool) {
 	switch {
 	case !e.Attached():
 		return true
-	case l.Peer().Router: // it brings what the senders at another router have left
+	case l.Peer().Router: // it carries the remaining messages of senders at another router
 		return !arriving
 	}
 	s := p.senders[l]
@@ -120,7 +120,8 @@ func (p *pause) step(l *links.Receiver, now time.Time) (finished bool) {
 	return false
 }
 
-// keeps reports whether l is an auto-link that has been stopped. Detached, it would return before the receivers.
+// keeps reports whether l is an auto-link that has been stopped, and so stays attached until Resume. If it were detached,
+// it would attach again before the receivers.
 func (p *pause) keeps(l *links.Receiver) bool { return p.senders[l] != nil && !attachedByPeer(l) }
 
 type link interface {
@@ -129,13 +130,14 @@ type link interface {
 	Peer() *links.Peer
 }
 
-// attachedByPeer distinguishes the links of clients and edge routers from auto-links and those of an uplink.
+// attachedByPeer reports whether the peer has attached l. That distinguishes the links of clients and edge routers from
+// auto-links and the links of an uplink.
 func attachedByPeer[L link](l L) (asked bool) {
 	locked(l, func() { asked = l.Endpoint().Asked() })
 	return asked
 }
 
-// detach ends a link. Those that this router has attached are not closed, which would delete a durable subscription.
+// detach ends a link. A link that this router has attached is not closed, because that would delete a durable subscription.
 // An application is disconnected instead, since few libraries restore a link after a detach.
 func detach(l link) {
 	disconnect := false

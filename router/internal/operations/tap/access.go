@@ -15,8 +15,8 @@ import (
 	"sluice/router/qd"
 )
 
-// A Caller is a client or an edge router, as the router knows it to which it is connected. Other routers apply their
-// own policy to it.
+// A Caller is a client or an edge router, as described by the router to which it is connected. Other routers apply their
+// own policy to this description.
 type Caller struct {
 	User   string     `json:"user"`
 	Alias  string     `json:"alias,omitempty"`
@@ -40,7 +40,7 @@ func denied(format string, args ...any) *amqp.Error {
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, format, args...)
 }
 
-// permit decides about one caller at this router.
+// permit returns an error unless the caller p may tap source at this router.
 func permit(p access.Principal, source string, policy bool) *amqp.Error {
 	action := access.TapWithoutPolicy
 	if policy {
@@ -49,7 +49,7 @@ func permit(p access.Principal, source string, policy bool) *amqp.Error {
 	return p.Decide(action, source).Err
 }
 
-// describe returns the client or edge router at the other end of a connection. It is called under the lock of that.
+// describe returns the client or edge router at the other end of a connection. It is called under the connection's lock.
 func (p *Peer) describe() Caller {
 	c := p.Caller()
 	c.ManagesInterior = manages(p.Principal(), "_topo/0/"+anyRouter+"/"+address.Management)
@@ -61,8 +61,9 @@ func isSluice(c *transport.Conn) bool {
 	return slices.Contains(c.Remote().OfferedCapabilities, qd.CapSure)
 }
 
-// checkOrigin refuses an attach that a router may have relayed for a client, who would then speak with that router's
-// authority. A dynamic source is link-routed by its node properties, whatever its address. Other products may route any.
+// checkOrigin refuses an attach that a router may have relayed for a client, which would then act with that router's
+// authority. A dynamic source is link-routed by its node properties, whatever its address. Routers of other products may
+// route any source.
 func (t *tap) checkOrigin(source *messaging.Source) *amqp.Error {
 	switch {
 	case source.Dynamic:
@@ -73,7 +74,7 @@ func (t *tap) checkOrigin(source *messaging.Source) *amqp.Error {
 	return nil
 }
 
-// authorizePeer decides about the client or edge router at the other end of the tap's link. It is called under
+// authorizePeer checks that the client or edge router at the other end of the tap's link may tap source. It is called under
 // the lock of the connection.
 func (ts *Taps) authorizePeer(p *Peer, source string) (Caller, *amqp.Error) {
 	c, refusal := p.describe(), permit(p.Principal(), source, ts.HasPolicy())
@@ -83,7 +84,7 @@ func (ts *Taps) authorizePeer(p *Peer, source string) (Caller, *amqp.Error) {
 	return c, refusal
 }
 
-// authorizeRemote decides about callers that are connected to other routers.
+// authorizeRemote checks that all callers, which are connected to other routers, may tap source.
 func (ts *Taps) authorizeRemote(callers []Caller, source string) *amqp.Error {
 	for _, c := range callers {
 		p, policy, refusal := ts.Decide(c)
@@ -100,7 +101,8 @@ func (ts *Taps) authorizeRemote(callers []Caller, source string) *amqp.Error {
 	return nil
 }
 
-// asDescribed returns the caller for a router without a policy, which relies on the caller's own router.
+// asDescribed returns the caller's Principal for a router without a policy, which relies on the rights that the caller's
+// own router has reported.
 func (c *Caller) asDescribed(atEdge bool) access.Principal {
 	mayChange := c.ManagesInterior
 	if atEdge {
@@ -112,7 +114,8 @@ func (c *Caller) asDescribed(atEdge bool) access.Principal {
 	return access.Principal{User: c.User, Rights: access.Looking()}
 }
 
-// inTenant returns the source as an edge router knows it that belongs to a tenant.
+// inTenant returns source without the tenant prefix, as an edge router of that tenant knows it, and reports whether source
+// lies within the tenant.
 func inTenant(source, tenant string) (string, bool) {
 	short, ok := strings.CutPrefix(source, tenant)
 	return short, ok && short != ""

@@ -16,10 +16,11 @@ import (
 )
 
 const (
-	// A neighbour that has the tap from elsewhere is asked again after retryDuplicate, since it may lose it.
+	// A neighbour that already has the tap from another router is asked again after retryDuplicate, since it may lose that
+	// link.
 	retryDuplicate = 2 * time.Second
 	retryRefused   = 10 * time.Second
-	// answerTimeout is how long a router may take to tell its status.
+	// answerTimeout is how long a router may take to report its status.
 	answerTimeout = 3 * time.Second
 
 	branchCredit = 128
@@ -53,7 +54,8 @@ type branchLink struct {
 	ended     atomic.Pointer[transport.CloseCause]
 }
 
-// grow asks the neighbours that have no link, and forgets those that have gone.
+// grow attaches the tap to the neighbours that have no link and are due to be asked, and forgets the neighbours that have
+// disconnected.
 func (bs *branches) grow(now int64) {
 	t := bs.tap
 	if t.Identity.Edge && t.peer.Kind != Client { // an edge router does not join interior routers
@@ -75,7 +77,8 @@ func (bs *branches) grow(now int64) {
 	}
 }
 
-// attach is called under the lock of the neighbour's connection.
+// attach asks the neighbour for the tap, or records why it cannot be asked. It is called under the lock of the neighbour's
+// connection.
 func (b *branch) attach(p *Peer, q request, now int64) {
 	b.id, b.tenant, b.asked, b.retryAt = p.Container, string(p.Tenant), now, math.MaxInt64
 	var inside bool
@@ -119,7 +122,7 @@ func (b *branch) attach(p *Peer, q request, now int64) {
 	b.link = l
 }
 
-// set says what is known of a neighbour that does not speak for itself.
+// set records the status of a neighbour that does not report its own.
 func (b *branch) set(state, reason string) {
 	b.statuses = map[string]status{b.id: {Router: b.id, State: state, Reason: reason}}
 }
@@ -128,11 +131,12 @@ func (b *branch) set(state, reason string) {
 // tap's rate, and there may be thousands.
 type batch struct {
 	records  []record
-	messages int   // that it has room for
-	bytes    int64 // likewise
+	messages int   // how many more messages it has room for
+	bytes    int64 // how many more bytes it has room for
 }
 
-// receive returns the messages and reports that have arrived, and notes all else.
+// receive returns the messages and reports that have arrived from the branches. It also records their statuses and skip
+// counts, and handles links that have ended.
 func (bs *branches) receive(now int64) []record {
 	t := bs.tap
 	in := batch{messages: int(t.allowance), bytes: maxHeld}
@@ -152,7 +156,7 @@ func (bs *branches) receive(now int64) []record {
 	return in.records
 }
 
-// read handles one record of a branch. What the batch has no room for is not decoded.
+// read handles one record of a branch. A message or report that the batch has no room for is not decoded.
 func (bs *branches) read(b *branch, text string, in *batch) {
 	t, full := bs.tap, in.bytes <= 0
 	if (full || in.messages <= 0) && strings.HasPrefix(text, messagePrefix) {
@@ -209,7 +213,7 @@ func (b *branch) note(s status) {
 	}
 }
 
-// ended decides when the neighbour is asked again.
+// ended handles the end of the branch's link, and decides when the neighbour is asked again.
 func (b *branch) ended(why *transport.CloseCause, now int64) {
 	supported := b.link.supported.Load()
 	b.detach()
@@ -231,7 +235,8 @@ func (b *branch) detach() {
 	b.link = nil
 }
 
-// statuses returns those of all routers behind this one. The first interior router adds those that no branch has reached.
+// statuses returns the statuses of all routers behind this one. The first interior router on the path adds the routers that
+// no branch has reached.
 func (bs *branches) statuses(now int64) map[string]status {
 	t, all := bs.tap, map[string]status{}
 	add := func(s status) {

@@ -9,7 +9,7 @@
 //
 // The router where a message enters the network copies its beginning, and sends a links.TapID along with it. Later routers
 // report only where it went, and the client's router joins the reports. The message path only takes a token and hands over
-// a links.Observation. All else is done by one goroutine for each tap, which drops and counts what it has no room for.
+// a links.Observation. All else is done by one goroutine for each tap, which drops and counts the excess.
 //
 //	request.go   what a link asks for, and which addresses that may be
 //	access.go    who may tap

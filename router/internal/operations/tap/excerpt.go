@@ -37,8 +37,9 @@ func headSize(b []byte) int {
 	return at + bodyFraming + maxBody
 }
 
-// excerpt returns a well-formed message with the headers of the one that begins with head, and at most maxBody bytes of
-// its body. What cannot be cut as binary or text becomes a data section with its encoding, and is undecoded.
+// excerpt returns a well-formed message with the headers of the message that begins with head, and at most maxBody bytes of
+// its body. If a body has to be cut and is neither binary nor text, its encoding goes into a data section, and undecoded is
+// true.
 func excerpt(head []byte, whole bool) (out []byte, truncated, undecoded bool) {
 	at, found := bodyStart(head)
 	headers, body := head[:at:at], head[at:]

@@ -19,12 +19,12 @@ type joiner struct {
 	messages []*joined // in order of arrival
 }
 
-// joined is what has arrived of one message.
+// joined holds the records that have arrived for one message.
 type joined struct {
 	message   *message // nil while there are only reports
 	receivers []party
 	copies    int
-	due       map[string]int // by router, copies sent there less reports from there
+	due       map[string]int // by router: copies sent there minus reports from there
 	deadline  int64          // clock.Now
 	cost      int64          // bytes of the tap's budget
 }
@@ -38,7 +38,8 @@ func (j *joiner) add(r record, now int64) {
 	cost += int64(len(p.Receivers)+len(p.Next)) * maxName
 	cost = max(cost, r.size) // the names of another router may have any length
 	e := j.byID[p.ID]
-	// The message of an early report may have been skipped, so those get only half of the budget.
+	// A report that arrives before its message may belong to a skipped message, so such reports get only half of the
+	// budget.
 	crowded := m == nil && e == nil && t.held > maxHeld/2
 	if crowded || m != nil && e != nil && e.message != nil || !t.hold(cost) {
 		t.skip(m)
@@ -71,7 +72,8 @@ func (e *joined) silent() (ids []string) {
 	return ids
 }
 
-// flush shows the messages that wait for nothing, and forgets reports without a message. J may be nil.
+// flush sends, in order, the messages whose reports are complete or overdue, and forgets overdue reports without a message.
+// The receiver may be nil.
 func (j *joiner) flush(now int64) {
 	if j == nil {
 		return

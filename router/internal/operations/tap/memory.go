@@ -2,14 +2,14 @@ package tap
 
 import "sluice/buffers"
 
-// memory counts the bytes of a tap for the connection that has asked for it. A client pays from its own share. A router's
-// share is left alone, since the credit of all senders behind it depends on that.
+// memory charges the bytes of a tap to the connection that has asked for it. For a client they count against its share. For
+// a router they do not, since the credit of all senders behind the router depends on its share.
 type memory struct {
 	holder  *buffers.Holder
 	charged int64 // bytes
 }
 
-// charge sets how many bytes count.
+// charge sets the number of bytes that are charged.
 func (m *memory) charge(bytes int64) {
 	if m.holder.Router() {
 		m.holder.Reserve(bytes - m.charged)

@@ -22,12 +22,12 @@ func (a active) find(id uint64) *tap {
 	return nil
 }
 
-// An intake is what the message path shares with the goroutine of a tap.
+// An intake is the state that the message path shares with the goroutine of a tap.
 type intake struct {
 	shows   atomic.Bool  // the callers may see the messages of this router
 	tokens  atomic.Int64 // how many may be observed now
 	skipped atomic.Uint64
-	// observed has room for all that the tokens allow, and as many messages of other routers.
+	// observed has room for all messages that the tokens allow, and for as many messages of other routers.
 	observed chan *observed
 }
 
@@ -64,7 +64,8 @@ func (a active) Arrived(batch []*links.Delivery) []*links.Delivery {
 	return batch
 }
 
-// cutsRun reports whether a tap is about to observe a message of a run.
+// cutsRun reports whether a tap is about to observe a message of a run (a batch of similar small messages in one Delivery),
+// which then has to be split.
 func (a active) cutsRun(batch []*links.Delivery) bool {
 	for _, t := range a {
 		if t.tokens.Load() > 0 && slices.ContainsFunc(batch, func(d *links.Delivery) bool {
@@ -100,7 +101,8 @@ func (a active) follow(d *links.Delivery) {
 	}
 }
 
-// addressOf returns the address of a message, if that can be tapped. Until it is forwarded, it lacks its sender's tenant.
+// addressOf returns the address of a message, and whether it can be tapped. Until a message is forwarded, its to field
+// lacks the sender's tenant, so addressOf adds that.
 func addressOf(d *links.Delivery, forwarded bool) (string, bool) {
 	r := d.From()
 	if len(d.To()) == 0 {
@@ -151,7 +153,8 @@ func (t *tap) hand(o *observed) {
 	}
 }
 
-// skip counts a message that is not shown. M is nil for a report, without which the message only lacks a receiver.
+// skip counts a message that is not shown. For a report m is nil and nothing is counted, because the message then only
+// lacks a receiver.
 func (t *tap) skip(m *message) {
 	if m != nil {
 		t.skipped.Add(1)

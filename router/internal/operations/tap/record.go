@@ -12,14 +12,14 @@ const (
 	maxName   = 128      // bytes of a container-id, link name or user in a record
 )
 
-// A record is one AMQP message on a tap's link, whose body is a string of JSON. It has one of its parts.
+// A record is one AMQP message on a tap's link, whose body is a string of JSON. Only one of its exported fields is set.
 type record struct {
 	Message *message `json:"message,omitempty"`
 	Report  *report  `json:"report,omitempty"`  // between routers only
 	Skipped uint64   `json:"skipped,omitempty"` // since the last such record
-	Routers []status `json:"routers,omitempty"` // those that have changed
+	Routers []status `json:"routers,omitempty"` // the statuses that have changed
 
-	size int64 // bytes as it has arrived; 0 for one of this router
+	size int64 // size in bytes as received; 0 for a record that this router has made
 }
 
 // How marshal begins a record with a message or a report.
@@ -34,7 +34,7 @@ type report struct {
 	Next      []string `json:"next,omitempty"` // routers that are to report too
 }
 
-// A message is the report of the router where it has entered the network.
+// A message is the report of the router at which a message has entered the network, together with the message's details.
 type message struct {
 	report
 	Address   string    `json:"address"`
@@ -51,7 +51,7 @@ type message struct {
 	Undecoded bool      `json:"undecoded,omitempty"` // the body of Excerpt is AMQP encoding
 }
 
-// A party is a sender or a receiver. Of one behind a router that is not tapped, only that router is known.
+// A party is a sender or a receiver. For a party behind a router that is not tapped, only that router is known.
 type party struct {
 	Router    string `json:"router"`
 	Container string `json:"container,omitempty"`
@@ -77,7 +77,7 @@ const (
 	lost        = "lost" // it had another state, and has none now
 )
 
-// rank decides between branches that tell of the same router: the highest is right.
+// rank decides between branches that report different states for the same router: the highest rank wins.
 var rank = map[string]int{tapped: 4, refused: 3, unsupported: 2, unreachable: 1}
 
 func marshal(v any) []byte {
@@ -86,7 +86,7 @@ func marshal(v any) []byte {
 }
 
 func (r *record) encode() []byte {
-	b, _ := (&messaging.Message{Body: string(marshal(r))}).Append(nil) // as does a string
+	b, _ := (&messaging.Message{Body: string(marshal(r))}).Append(nil) // a string always encodes
 	return b
 }
 
@@ -104,7 +104,8 @@ func decodeRecord(text string) (r record, ok bool) {
 	return r, ok
 }
 
-// confine makes a record of an edge router speak of that router only, with the names that addresses have here.
+// confine rewrites a record from an edge router so that it names only that router, and prefixes its address with the edge
+// router's tenant.
 func (r *record) confine(edge, tenant string) {
 	for _, p := range []*report{r.Report, r.Message.ownReport()} {
 		if p == nil {

@@ -104,7 +104,7 @@ func tappable(name address.Address) bool {
 	return !reserved.Name(name) && !strings.HasPrefix(text, "_$") && !strings.Contains(text, address.Management) && !strings.Contains(text, address.CBS)
 }
 
-// matcher returns the function that tells the addresses which the request names.
+// matcher returns a function that reports whether an address matches the request.
 func (q *request) matcher() func(text string) bool {
 	if spec := (&subscription.Spec{Address: q.Address}); subscription.IsPattern(q.Address) {
 		return spec.Matches
@@ -113,7 +113,8 @@ func (q *request) matcher() func(text string) bool {
 	return func(text string) bool { return text == want }
 }
 
-// id identifies the tap in the mesh. It depends on the first router, so that an edge router cannot choose that of another tap.
+// id identifies the tap in the mesh. It depends on the first router, so that an edge router cannot choose the ID of another
+// tap.
 func (q *request) id() uint64 {
 	sum := sha256.Sum256([]byte(q.Path[0] + "\x00" + q.Nonce))
 	return binary.BigEndian.Uint64(sum[:])

@@ -21,27 +21,27 @@ import (
 
 const (
 	tick = 50 * time.Millisecond
-	// reviewTicks is how many ticks pass between two looks at the neighbours and the link routes.
+	// reviewTicks is how many ticks pass between two checks of the neighbours and the link routes.
 	reviewTicks = 10
 
 	// A tap holds at most maxHeld bytes of messages that are not ready, and maxQueued for its link.
 	maxHeld   = 1 << 20
 	maxQueued = 512 << 10
-	// overhead is about what an observation or a report costs besides the bytes of a message.
+	// overhead is the approximate memory of an observation or a report, besides the bytes of a message.
 	overhead = 512
 
-	// maxStatuses is how many routers one record tells of.
+	// maxStatuses is the maximum number of router statuses in one record.
 	maxStatuses = 32
 )
 
-// A tap is one tap at one router. But for its intake and what open sets, it belongs to its goroutine.
+// A tap is one tap at one router. Except for its intake and the fields that open sets, only its goroutine uses it.
 type tap struct {
 	*Taps
 	intake
 	request
 	id      uint64
 	matches func(text string) bool
-	remote  []Caller // those that are not connected to this router
+	remote  []Caller // the callers that are not connected to this router
 
 	peer     *Peer
 	conn     *transport.Conn
@@ -49,8 +49,8 @@ type tap struct {
 	detached chan struct{}
 
 	own      status
-	told     map[string]status // what the link has been sent
-	changed  bool              // it may differ from what there is to tell
+	told     map[string]status // the statuses that have been sent on the link, by router
+	changed  bool              // the current statuses may differ from told
 	branches branches
 	pending  []*observed
 	joiner   *joiner // nil unless the peer is the client
@@ -112,7 +112,7 @@ func (t *tap) run(ctx context.Context) {
 	}
 }
 
-// step collects what is ready, checks the permission, and only then sends: so nothing is shown that has
+// step collects the records that are ready, checks the permission, and only then sends them, so nothing is shown that has
 // arrived after the permission was withdrawn.
 func (t *tap) step(review bool) *amqp.Error {
 	now := clock.Now()
@@ -141,8 +141,8 @@ func (t *tap) step(review bool) *amqp.Error {
 	return nil
 }
 
-// authorize returns an error if the peer may not have the tap any more. For callers at other routers it decides only
-// about the messages of this one.
+// authorize returns an error if the peer may not have the tap any more. If a caller at another router lacks the permission,
+// the tap continues, but stops showing the messages of this router.
 func (t *tap) authorize() (refusal *amqp.Error) {
 	if t.peer.Kind != Interior {
 		var c Caller
@@ -224,7 +224,7 @@ func (t *tap) recordOf(o *observed, seen *links.Observed) record {
 	return record{Message: m}
 }
 
-// outcomeOf returns the outcome that the sender was told, or why there is none.
+// outcomeOf returns the outcome that the sender has received, or a word for why there is none.
 func outcomeOf(seen *links.Observed, presettled bool) string {
 	left := seen.Copies > 0 || len(seen.NextRouters) > 0
 	switch {
@@ -276,7 +276,7 @@ func (t *tap) send(r *record) bool {
 	return len(b) <= maxRecord && t.out.Send(b, true, nil) == nil
 }
 
-// sendStatuses tells of the routers whose status has changed.
+// sendStatuses sends the statuses that have changed since they were last sent.
 func (t *tap) sendStatuses(now int64) {
 	if !t.changed {
 		return
@@ -342,7 +342,8 @@ func (t *tap) close(why *amqp.Error) {
 	}
 }
 
-// audit adds to a log line who taps what. An edge router can name any user, so its own login is there too.
+// audit adds the tapped address and the caller to a log line. An edge router can name any user, so its own login is added
+// too.
 func (t *tap) audit(e *zerolog.Event) *zerolog.Event {
 	e.Str("address", t.Address[:min(len(t.Address), maxAddress)])
 	if len(t.Callers) == 0 {

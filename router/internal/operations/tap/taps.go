@@ -19,14 +19,15 @@ import (
 	"sluice/router/qd"
 )
 
-// Taps are those of one router. The exported fields are set before it runs.
+// Taps holds the taps of one router. The exported fields are set before the router runs.
 type Taps struct {
 	Identity address.Identity
 	// Switch is links.Budgets.Tap. It is nil while there is no tap.
 	Switch atomic.Pointer[links.Tapper]
 
 	HasPolicy func() bool
-	// Decide returns what the policy, if there is one, makes of a caller at another router, or why it refuses it.
+	// Decide applies this router's policy, if it has one, to a caller at another router. It returns the caller's Principal,
+	// or the reason for a refusal.
 	Decide func(Caller) (p access.Principal, policy bool, refusal string)
 	// Routers returns the IDs of the interior routers.
 	Routers func() []string
@@ -34,7 +35,7 @@ type Taps struct {
 	LinkRouted func(text string, pattern bool) bool
 	// Start runs f in a goroutine. It returns false if the router is shutting down.
 	Start func(f func(context.Context)) bool
-	// Audit gets a line when a tap starts or ends, and RefusalLines bounds those about refusals.
+	// Audit gets a line when a tap starts or ends, and RefusalLines limits the lines about refusals.
 	Audit        zerolog.Logger
 	RefusalLines zerolog.Sampler
 
@@ -44,11 +45,11 @@ type Taps struct {
 	list active
 }
 
-// A Kind says what a peer is trusted with.
+// A Kind says how far a peer is trusted.
 type Kind uint8
 
 const (
-	// A Client speaks for itself.
+	// A Client can request a tap only for itself.
 	Client Kind = iota
 	// An Edge router names its client, but gets no more than its own connection may have.
 	Edge
@@ -64,7 +65,7 @@ type Peer struct {
 	// Caller describes the peer. It is called under the lock of the connection.
 	Caller func() Caller
 
-	accepting bool // the link of a tap
+	accepting bool // the link of a tap is being accepted
 }
 
 // Opened implements transport.Handler.

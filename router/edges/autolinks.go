@@ -9,13 +9,15 @@ import (
 	"sluice/router/routes"
 )
 
-// autoLinks is the exchange of the addresses that have out auto-links (routes/autolinked.go).
+// autoLinks is the state with which this router and an edge router notify each other of the addresses that have out
+// auto-links (routes/autolinked.go).
 type autoLinks struct {
-	theirs  *routes.EdgeAutoLinks // nil before the edge router uses the connection
-	unwatch func()                // nil unless it is told of the others
+	theirs  *routes.EdgeAutoLinks // the edge router's addresses; nil before it uses the connection
+	unwatch func()                // stops notifying the edge router; nil unless it is being notified
 }
 
-// beginAutoLinks is called for the links of that exchange. A standby connection has none.
+// beginAutoLinks starts the exchange of auto-link addresses, unless it has begun. It is called when a link for that
+// exchange attaches. A standby connection has no such links.
 func (e *Edge) beginAutoLinks(r *admission.Request) {
 	x, tenant, older := e.autoLinks, string(r.Tenant()), e.peer.Side.Subscribed == nil
 	if x.theirs != nil {
@@ -26,7 +28,7 @@ func (e *Edge) beginAutoLinks(r *admission.Request) {
 	}
 }
 
-// learnAutoLinks answers the attach of the link on which the edge router tells of its own.
+// learnAutoLinks answers the attach of the link on which the edge router reports the addresses of its own auto-links.
 func (e *Edge) learnAutoLinks(r *admission.Request) transport.Link {
 	e.beginAutoLinks(r)
 	mayReceive := r.MayReceive()
@@ -41,7 +43,8 @@ func (e *Edge) learnAutoLinks(r *admission.Request) transport.Link {
 	})
 }
 
-// autoLinkMessage is the most bytes of such a message, and what an edge router takes on its tracking link.
+// autoLinkMessage is the maximum size of an auto-link report, in bytes. An edge router accepts the same size on its
+// tracking link.
 const autoLinkMessage = 64 << 10
 
 func (x *autoLinks) close() {

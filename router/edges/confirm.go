@@ -12,19 +12,20 @@ import (
 	"sluice/router/qd"
 )
 
-// New subscriptions are confirmed in both directions of an edge connection (links/topic_fence.go). Each question is
-// an unsettled message, and its outcome is the answer. It follows the attaches, summaries and tracking
-// messages that it is about.
+// New subscriptions are confirmed in both directions of an edge connection (links/topic_fence.go). Each request for
+// confirmation is an unsettled message, and its outcome is the answer. The request is sent after the attaches, summaries
+// and tracking messages that it is about.
 
 const (
 	confirmCredit  = 1024
 	confirmMessage = 8 << 10 // bytes
 
-	// markerTime is how long an edge router may take. It is less than what other interior routers give this one.
+	// markerTime is how long an edge router may take to answer a marker. It is shorter than the time that other interior
+	// routers wait for this router.
 	markerTime = 2 * time.Second
 )
 
-// confirmRequests answers the attach of the link on which the edge router asks about its subscriptions.
+// confirmRequests answers the attach of the link on which the edge router asks this router to confirm its subscriptions.
 func (e *Edge) confirmRequests(a *frames.Attach) transport.Link {
 	return links.NewControlReceiver(a, links.ControlReceiverOptions{
 		Credit: confirmCredit, MaxMessageSize: confirmMessage,
@@ -37,20 +38,23 @@ func (e *Edge) confirmRequests(a *frames.Attach) transport.Link {
 	})
 }
 
-// markers find out when the edge router has applied what it was told. They are guarded by the connection's lock.
+// markers find out when the edge router has applied the updates that it was sent. A marker is an unsettled tracking message
+// that follows the updates, so its outcome confirms them. The fields are guarded by the connection's lock.
 type markers struct {
-	unsent  []*markerRequest
-	overdue bool // a request has taken markerTime, and nobody waits until a marker has an outcome
+	unsent  []*markerRequest // requests for which no marker has been sent yet
+	overdue bool             // a request has timed out, so new requests complete at once until a marker has an outcome
 }
 
-// A markerRequest waits for the outcome of a marker. It is posted, so that it comes behind the summaries that were.
+// A markerRequest waits for the outcome of a marker. It is posted to the connection's inbox, so that it is handled after
+// the summaries that were posted earlier.
 type markerRequest struct {
 	t     *tracking
 	done  func() // nil once it has been called
 	timer *time.Timer
 }
 
-// confirm is links.Side.Confirm.
+// confirm implements links.Side.Confirm: done is called when the edge router has applied all earlier updates, or has taken
+// too long.
 func (t *tracking) confirm(done func()) {
 	t.conn.Post(transport.Post{To: &markerRequest{t: t, done: done}})
 	t.conn.Wake(nil)
@@ -81,7 +85,7 @@ func (r *markerRequest) end() {
 	}
 }
 
-// mark sends one marker for all requests that have none. No tracking message may be unsent.
+// mark sends one marker for all requests that have none. It must be called only when all tracking messages have been sent.
 func (t *tracking) mark() {
 	requests := t.markers.unsent
 	if len(requests) == 0 {
@@ -104,7 +108,8 @@ func (t *tracking) mark() {
 	}
 }
 
-// resume goes on with what the link has had no room for. It is called under the connection's lock.
+// resume schedules sending the tracking messages and the marker for which the link had no room. It is called under the
+// connection's lock.
 func (t *tracking) resume() {
 	if t.wake(); len(t.markers.unsent) > 0 {
 		t.conn.Post(transport.Post{To: t})

@@ -6,7 +6,8 @@ import (
 	"sluice/router/forward"
 )
 
-// Rerouted tells that paths have changed. Run then repeats what is unanswered, without backoff.
+// Rerouted notifies the Exchange (the credit channel) that paths have changed. Run then repeats the unanswered credit
+// messages, without backoff.
 func (x *Exchange) Rerouted() {
 	x.rerouted.Store(true)
 	select {
@@ -15,7 +16,8 @@ func (x *Exchange) Rerouted() {
 	}
 }
 
-// repeatUnanswered visits the addresses with an alarm. The others expect no answer.
+// repeatUnanswered makes each address that has an alarm repeat its unanswered credit messages. The other addresses expect
+// no answer.
 func (x *Exchange) repeatUnanswered() {
 	waiting := map[*forward.Address]struct{}{}
 	x.mu.Lock()

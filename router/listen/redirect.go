@@ -11,9 +11,9 @@ import (
 // maxRedirects is how many redirects in a row a connection follows.
 const maxRedirects = 5
 
-// Follow calls connect for a place, and then for each one to which the peer redirects (§2.8.16), if
-// the connector may follow. It returns why the last connection ended. The layers are the same at
-// every place, so a connector with TLS verifies each host, and never connects without.
+// Follow calls connect for the Place at, and then for each Place to which the peer redirects (§2.8.16), if the connector
+// may follow redirects. It returns why the last connection ended. The layers are the same at every Place, so a connector
+// with TLS verifies each host, and never connects without TLS.
 func (c *Connector) Follow(at Place, connect func(Place) error) error {
 	for hops := 0; ; hops++ {
 		err := connect(at)

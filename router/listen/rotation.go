@@ -12,7 +12,7 @@ import (
 	"sluice/router/internal/base/lock"
 )
 
-// minDialTimeout is the least share of dialTimeout that one of many addresses gets.
+// minDialTimeout is the minimum share of dialTimeout that each of several IP addresses gets.
 const minDialTimeout = 2 * time.Second
 
 // A resolver is a Sockets that can list the addresses of a name.
@@ -20,10 +20,10 @@ type resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
-// A rotation takes the addresses of a name in turn. net.Dialer skips only those that refuse TCP,
-// and would stay with one that fails during TLS, SASL or open.
+// A rotation takes the IP addresses of a host name in turn. net.Dialer skips only addresses that refuse TCP, and would stay
+// with an address that fails during TLS, SASL or open.
 type rotation struct {
-	mu   lock.Mutex[rotation]
+	mu   lock.Mutex[rotation]      // guards last
 	last map[string]netip.AddrPort // where the latest connection went, by host:port
 }
 
@@ -81,7 +81,7 @@ func (r *rotation) record(address string, remote net.Addr) {
 	}
 }
 
-// candidates lists what to dial, ending with the address that was used last.
+// candidates lists the addresses to dial, ending with the address that was used last.
 func (r *rotation) candidates(ctx context.Context, dns resolver, network, address string) (list []string) {
 	last, ok := r.get(address)
 	if !ok {

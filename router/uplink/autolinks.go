@@ -8,11 +8,12 @@ import (
 	"sluice/router/qd"
 )
 
-// autoLinkQueue is more than an interior router keeps of the auto-links of one edge router.
+// autoLinkQueue is the size of the queue for auto-link reports, in bytes. It is more than an interior router keeps for the
+// auto-links of one edge router.
 const autoLinkQueue = 16 << 20
 
-// tellAutoLinks has the interior router told of the addresses that have an out auto-link here (routes/autolinked.go).
-// That needs no right to link routes.
+// tellAutoLinks starts reporting to the interior router which addresses have an out auto-link here (routes/autolinked.go).
+// That needs no permission for link routes.
 func (u *Uplink) tellAutoLinks(core *transport.Session) error {
 	if !u.confirms {
 		u.Routes.SetOlderUplink()

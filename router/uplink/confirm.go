@@ -13,10 +13,12 @@ import (
 	"sluice/router/qd"
 )
 
-// A client's messages wait until its new subscriptions are in force wherever they arrive (links/topic_fence.go). Only the
-// interior router knows where that is. It is asked behind the proxies and summaries of the subscriptions.
+// A client's messages wait until its new subscriptions are in force wherever the messages arrive (links/topic_fence.go).
+// Only the interior router knows where that is. So the edge router asks it for confirmation, after it has sent the proxy
+// links and summaries of the subscriptions.
 
-// confirmTime is how long the interior router may be silent. It is more than that one gives other routers.
+// confirmTime is how long the interior router may take to answer. It is longer than the interior router waits for other
+// routers.
 const confirmTime = 3 * time.Second
 
 func (u *Uplink) attachConfirm(core *transport.Session) error {
@@ -30,7 +32,7 @@ func (u *Uplink) attachConfirm(core *transport.Session) error {
 	return err
 }
 
-// confirmBeyond is admission.Router.Confirm for an edge router.
+// confirmBeyond implements admission.Router.Confirm for an edge router, by asking the interior router on the uplink.
 func (s *Shared) confirmBeyond(to string, _ *links.Side, done func()) (waits bool) {
 	if s.current.Load() == nil {
 		return false
@@ -49,12 +51,13 @@ func (s *Shared) confirmBeyond(to string, _ *links.Side, done func()) (waits boo
 	return true
 }
 
-// requestConfirm asks the interior router. One that cannot be asked gets the subscriptions ahead of the messages, at
-// least. A request for which the link has no room is left to its time limit.
+// requestConfirm asks the interior router for confirmation, and calls done when it answers. If the interior router cannot
+// be asked, done is called at once; the subscriptions at least reach it ahead of the messages. If the link has no room for
+// the request, the messages wait until their own time limit (links/topic_fence.go).
 func (u *Uplink) requestConfirm(to string, done func()) {
 	if u.awaited.IsZero() {
 		u.awaited = time.Now()
-	} else if time.Since(u.awaited) >= confirmTime { // it is still asked, but not waited for until it answers
+	} else if time.Since(u.awaited) >= confirmTime { // keep asking, but do not wait again until an answer has come
 		done()
 		done = func() {}
 	}

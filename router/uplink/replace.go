@@ -5,7 +5,7 @@ import (
 	"sluice/router/forward"
 )
 
-// replaced detaches the proxies of addresses that have been replaced. The control attaches them anew.
+// replaced detaches the proxy links of addresses that have been replaced. Uplink.Control then attaches new ones.
 func (s *Shared) replaced(old []*forward.Address) {
 	for _, a := range old {
 		a.DropFar(s.Bridge)
@@ -21,8 +21,9 @@ func (s *Shared) replaced(old []*forward.Address) {
 				switch p := u.proxies[id]; {
 				case p == nil || p.a != a:
 				case d == In && a.Control().HandedOver():
-					// The interior router must have a receiver throughout. It reports its backlog only to a
-					// link that was the first when it was attached, so a third one covers the gap.
+					// The interior router must have a receiver throughout. It reports its backlog only to a link that was
+					// the first when it was attached, so the proxy is renewed twice, and the intermediate link covers the
+					// gap.
 					u.renew(id)
 					u.renew(id)
 				default:
@@ -40,6 +41,6 @@ func (u *Uplink) renew(id Proxy) {
 		return
 	}
 	delete(u.proxies, id)
-	old.dropped = u.Add(id) == nil // else the control hears of the loss
+	old.dropped = u.Add(id) == nil // if Add fails, Control is notified of the loss
 	old.ep.Detach(true, nil)
 }

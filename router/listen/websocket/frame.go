@@ -62,14 +62,14 @@ func appendMaskedFrame(b []byte, opcode byte, payload []byte) []byte {
 	return b
 }
 
-// An ending is why a peer's stream has ended, and what to answer.
+// An ending says why a peer's stream has ended, and has the code and reason of the close frame that answers it.
 type ending struct {
 	err    error
 	code   websocket.StatusCode
 	reason string
 }
 
-// payload returns that of the close frame.
+// payload returns the payload of the close frame.
 func (e *ending) payload() []byte {
 	if e.code == websocket.StatusNoStatusRcvd {
 		return nil
@@ -93,7 +93,7 @@ type decoder struct {
 	done bool    // no frame can follow
 }
 
-// decode replaces the start of b with the data in b, and returns its length.
+// decode decodes the frames in b in place: it moves their data bytes to the start of b, and returns how many there are.
 func (d *decoder) decode(b []byte) (n int) {
 	for rest := b; len(rest) > 0 && !d.done; {
 		if d.remaining == 0 {

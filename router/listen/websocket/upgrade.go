@@ -55,7 +55,7 @@ func Client(socket net.Conn, host, path, subprotocol string) (net.Conn, error) {
 	return c, nil
 }
 
-// listenerSetting returns what makes a router accept a subprotocol.
+// listenerSetting returns the listener setting that makes a router accept a subprotocol.
 func listenerSetting(subprotocol string) string {
 	if subprotocol == Tunnel {
 		return "websocketTunnel: yes"

@@ -2,9 +2,12 @@ package credit
 
 import "fmt"
 
-// Debug builds compare the sums and indexes with a full recount at each event.
+// To keep events cheap, Demand and Supply maintain their sums and indexes incrementally. Debug builds (buffers.Poisoned)
+// compare them with a full recount, using the functions in this file, under the lock of the address. A ledger is the credit
+// account between this router and one peer router for one address.
 
-// check panics if a ledger needs attention that it will not get.
+// check panics if a ledger with messages in flight is missing from r.loaded, or if a dormant ledger, which events skip, has
+// work to do or is filed under an outdated cost.
 func (r *roster) check(now int64) {
 	loaded := func(g *LedgerThere) {
 		if g.load.Load() > 0 && g.loadedAt == 0 {
@@ -24,7 +27,8 @@ func (r *roster) check(now int64) {
 	}
 }
 
-// check panics if a sum is wrong, or if a ledger needs attention that it will not get.
+// check panics if the sums differ from a recount, or if a ledger is missing from the timers, the pending replies or the set
+// from which idle credit is recalled.
 func (s *Supply) check() {
 	var recount Supply
 	for a := range s.ledgers.All {

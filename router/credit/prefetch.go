@@ -2,15 +2,20 @@ package credit
 
 import "sluice/buffers"
 
-// A Prefetch is A of the package comment for one link of an edge connection, which carries its
-// credit in flow frames instead of records.
+// This file supports links whose credit follows that of an address's receivers, such as the links of an edge connection.
+// Prefetch sizes their credit, and the methods of Supply describe the messages that other interior routers have for the
+// local receivers. Both types are guarded by the lock of the address. Times are in nanoseconds.
+
+// A Prefetch estimates how many messages the destinations of an address will take while a message is in transit on one
+// incoming link of an edge connection. The link gets that much credit beyond the destinations' free credit. This is the
+// term A of the package comment, for a link that carries its credit in flow frames instead of credit records.
 type Prefetch struct{ speed speed }
 
-// Took tells that n of the link's messages have found a destination.
+// Took records that destinations have taken n of the link's messages.
 func (p *Prefetch) Took(now, rtt int64, n int) { p.speed.add(now, int32(n), max(rtt, shortestTrip)) }
 
-// Size is how many messages beyond free, the free credit of the destinations, the link may bring.
-// Rate is the sum of their Pace.Rate.
+// Size returns how much credit the link may have beyond free, the free credit of the destinations. The argument rate is the
+// sum of their Pace.Rate, in messages per nanosecond.
 func (p *Prefetch) Size(now, rtt int64, rate float64, free int) int {
 	limit := mostAhead
 	if rtt >= buffers.LongRTT {
@@ -19,11 +24,12 @@ func (p *Prefetch) Size(now, rtt int64, rate float64, free int) int {
 	return ahead(rtt, rate, p.speed.per(now, max(rtt, shortestTrip)), free, limit)
 }
 
-// Backlog is how many messages other routers have for the receivers here, waiting or on their way,
-// with their highest priority.
+// Backlog returns how many messages other routers have for the local receivers, queued there or in transit, and the highest
+// priority among them.
 func (s *Supply) Backlog() (n int, priority uint8) { return s.expected.Messages, s.expected.Priority() }
 
-// Expected is Backlog with the longest round-trip time to those routers, which takes a look at each.
+// Expected returns the results of Backlog, and the longest round-trip time to a router that has such messages. Unlike
+// Backlog, it may visit every ledger.
 func (s *Supply) Expected() (n int, priority uint8, rtt int64) {
 	if n, priority = s.Backlog(); n == 0 {
 		return 0, 0, 0
@@ -36,10 +42,11 @@ func (s *Supply) Expected() (n int, priority uint8, rtt int64) {
 	return n, priority, rtt
 }
 
-// Stored tells whether other routers have messages for the receivers here only from brokers.
+// Stored reports whether the supply has ledgers, and all of their routers have reported that their messages are at brokers.
 func (s *Supply) Stored() bool { return s.stored > 0 && s.stored == s.ledgers.Len() }
 
-// Trip is the longest round-trip time to a router that has had messages for the receivers here.
+// Trip returns the longest round-trip time to a router that has a ledger here, that is, a router that has had messages for
+// the local receivers.
 func (s *Supply) Trip() (rtt int64) {
 	for a := range s.ledgers.All {
 		rtt = max(rtt, a.router.Trip())

@@ -1,13 +1,16 @@
 package credit
 
-// restart makes a running repeat due now, and resets its backoff.
+// When the paths through the network change, credit records may have been lost on an old path. The functions in this file
+// repeat the unanswered records without waiting for their backoff. The caller holds the lock of the address.
+
+// restart makes a running retransmission timer due now, and resets its backoff.
 func (r *repeat) restart(now int64, to *Router) {
 	if r.runs() {
 		r.at, r.wait = now, to.patience()/4
 	}
 }
 
-// Rerouted has the next Tick repeat unanswered NEEDs, which may be lost with an old path.
+// Rerouted makes the next Tick repeat the unanswered requests for credit (NEED records).
 func (d *Demand) Rerouted(now int64) {
 	for _, g := range d.ledgers.engaged {
 		g.repeat.restart(now, g.router)
@@ -15,7 +18,7 @@ func (d *Demand) Rerouted(now int64) {
 	}
 }
 
-// Rerouted has the next Tick repeat unanswered recalls.
+// Rerouted makes the next Tick repeat the unanswered recalls, which ask other routers to return their unused credit.
 func (s *Supply) Rerouted(now int64) {
 	for a := range s.ledgers.All {
 		a.recall.restart(now, a.router)

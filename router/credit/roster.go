@@ -6,26 +6,36 @@ import (
 	"sluice/router/internal/base/indexed"
 )
 
-// A roster has the ledgers of a Demand. An event looks only at the engaged ones, whose number follows what is asked
-// for. All others are dormant: they have no credit, and nothing to say or to hear.
+// A roster holds the ledgers of a Demand: one credit account for each peer router that has receivers for the address. There
+// may be very many, of which only a few are asked for credit at a time. To keep events cheap, each ledger is in one of two
+// states:
+//
+//   - An engaged ledger is examined at every event. The number of these follows the number of routers that are asked.
+//   - A dormant ledger has no credit, no record to send and no answer to wait for. It is only indexed, by router and by
+//     cost.
+//
+// Code must call engage before it changes a ledger that may be dormant. A roster is guarded by the lock of the address.
 type roster struct {
-	engaged []*LedgerThere            // oldest first
-	dormant *dormantLedgers           // nil until there are more than fewLedgers
-	loaded  indexed.Set[*LedgerThere] // includes all that have messages on their way
+	engaged []*LedgerThere            // in the order in which they became engaged
+	dormant *dormantLedgers           // nil until more than fewLedgers have been engaged
+	loaded  indexed.Set[*LedgerThere] // all ledgers with messages in flight, and some that no longer have any
 }
 
+// dormantLedgers indexes the dormant ledgers of a roster. Each of them is in both fields.
 type dormantLedgers struct {
 	byRouter map[*Router]*LedgerThere
-	byCost   []costClass // cheapest first
+	byCost   []costClass // sorted by path cost, lowest first
 }
 
-// A costClass has the dormant ledgers of one cost, the best to ask first.
+// A costClass holds the dormant ledgers of one path cost. The first in the heap is the best to ask for credit: the router
+// that granted most recently, and among equals the router that was asked longest ago.
 type costClass struct {
 	cost    uint32
 	ledgers indexed.Heap[*LedgerThere]
 }
 
-// fewLedgers are searched one by one. So many stay engaged in any case, and give the round-trip time.
+// fewLedgers is the number of ledgers up to which a linear search is used. A roster makes ledgers dormant only while more
+// than this number are engaged, since Demand takes the round-trip time from the engaged ledgers.
 const fewLedgers = 8
 
 func (r *roster) len() int {
@@ -35,7 +45,8 @@ func (r *roster) len() int {
 	return len(r.engaged) + len(r.dormant.byRouter)
 }
 
-// find returns the ledger at a router that has receivers, engaged; nil if there is none.
+// find returns the ledger for a router that has receivers, or nil if there is none. It engages the ledger if it was
+// dormant.
 func (r *roster) find(to *Router) *LedgerThere {
 	if r.dormant != nil {
 		if g := r.dormant.byRouter[to]; g != nil {
@@ -51,7 +62,7 @@ func (r *roster) find(to *Router) *LedgerThere {
 	return nil
 }
 
-// engage precedes each change of a ledger that may be dormant.
+// engage makes a dormant ledger engaged. It must precede every change of a ledger that may be dormant.
 func (g *LedgerThere) engage() {
 	if g.dormantAt == 0 {
 		return
@@ -62,6 +73,7 @@ func (g *LedgerThere) engage() {
 	r.engaged = append(r.engaged, g)
 }
 
+// class returns the heap of the ledgers with the given cost, and creates it if necessary.
 func (d *dormantLedgers) class(cost uint32) *indexed.Heap[*LedgerThere] {
 	i, found := slices.BinarySearchFunc(d.byCost, cost, func(c costClass, cost uint32) int { return int(c.cost) - int(cost) })
 	if !found {
@@ -70,12 +82,13 @@ func (d *dormantLedgers) class(cost uint32) *indexed.Heap[*LedgerThere] {
 	return &d.byCost[i].ledgers
 }
 
-// mayRest reports whether the ledger may be dormant.
+// mayBeDormant reports whether the ledger needs no attention: its router has receivers and may be asked at any time, and
+// there is no credit, no pending request and no record to send or to repeat.
 func (g *LedgerThere) mayRest(now int64) bool {
 	return g.standing == serving && !g.negotiates() && now >= g.askAgain
 }
 
-// retire makes the ledgers dormant that have nothing to do, but for a few.
+// retire makes the ledgers that need no attention dormant, oldest first, until only fewLedgers are engaged.
 func (r *roster) retire(now int64) {
 	excess := len(r.engaged) - fewLedgers
 	if excess <= 0 {
@@ -95,7 +108,8 @@ func (r *roster) retire(now int64) {
 	})
 }
 
-// candidates yields the engaged ledgers, and the best dormant one of each cost up to reach.
+// candidates yields the ledgers among which Demand chooses the next router to ask: all engaged ledgers, and the best
+// dormant ledger of each path cost up to reach.
 func (r *roster) candidates(reach uint32, yield func(*LedgerThere)) {
 	for _, g := range r.engaged {
 		yield(g)
@@ -110,7 +124,7 @@ func (r *roster) candidates(reach uint32, yield func(*LedgerThere)) {
 	}
 }
 
-// forget drops the engaged ledgers that have ended.
+// forget removes the engaged ledgers for which ended returns true.
 func (r *roster) forget(ended func(*LedgerThere) bool) {
 	r.engaged = slices.DeleteFunc(r.engaged, func(g *LedgerThere) bool {
 		if !ended(g) {
@@ -122,7 +136,8 @@ func (r *roster) forget(ended func(*LedgerThere) bool) {
 	})
 }
 
-// inFlight is the number of messages at other routers without an outcome, up to limit.
+// inFlight returns the number of messages that were sent to other routers and have no outcome, counting no further than
+// limit. It removes the ledgers that it finds without such messages from r.loaded.
 func (r *roster) inFlight(limit int) (n int) {
 	for g := range r.loaded.All {
 		load := int(g.load.Load())

@@ -7,29 +7,32 @@ import (
 	"sluice/links"
 )
 
-// A broker is the part of a source that is an auto-link from a broker. A released message has a cost
-// there: RabbitMQ drops it after 20 attempts. So a queue gets only the credit that receivers have
-// given, here or at other routers, and nothing ahead.
+// A broker is the extra state of a source (a metered incoming link, credit_source.go) that is an auto-link from a broker.
+// Releasing a message has a cost there: RabbitMQ drops it after 20 attempts. So a broker's queue gets only the credit that
+// receivers have given, here or at other routers, and no prefetch.
 //
-// A broker reports no backlog. It is taken to have one unless it has left credit unused for a while.
-// Such credit stays, so that an idle queue costs nothing, until a receiver leaves or drains.
+// A broker does not report its backlog. It is assumed to have a backlog unless it has left credit unused for a while. The
+// link keeps such credit until a receiver leaves or drains, so that an idle queue costs nothing.
+//
+// A source is Stored if its messages are at a broker: it is either such an auto-link, or a link from a router that reports
+// a broker's backlog. Everything in this file runs under the lock of the address.
 type broker struct {
-	busyUntil int64 // until when it counts as having a backlog although it has credit
+	busyUntil int64 // until when the broker is assumed to have a backlog, even if it has unused credit
 }
 
 const (
-	// queueBacklog is what a queue that may have messages is taken to have.
+	// assumedBrokerBacklog is the number of messages that is assumed for a broker's queue that may not be empty.
 	queueBacklog = 2000
-	// queueDelay is how long a broker may take to use credit, besides the round trip.
+	// brokerResponseTime is how long a broker may take to use credit, in addition to the round trip.
 	queueDelay = int64(200 * time.Millisecond)
-	// queueReturnDelay is how long a message waits here, its receiver's credit having gone meanwhile,
-	// before it is released for the queue's other consumers.
+	// brokerReturnDelay is how long a broker's message waits here, if the credit for which it was fetched has gone, before
+	// it is released for the other consumers of the queue.
 	queueReturnDelay = int64(2 * time.Second)
-	// queuePriority is that of a message without a header.
+	// brokerPriority is the priority assumed for a broker's backlog. It is that of a message without a header.
 	queuePriority = 4
 )
 
-// complete adds to an offer what a router would have reported.
+// completeOffer fills in the fields of an offer that a router would have reported, and that a broker does not.
 func (q *broker) complete(o *links.Offer, now int64) {
 	if o.Credit == 0 {
 		q.expect(now, o.RTT)
@@ -40,9 +43,11 @@ func (q *broker) complete(o *links.Offer, now int64) {
 	}
 }
 
+// extendBusy assumes a backlog for as long as the broker may take to use credit that it gets now.
 func (q *broker) expect(now, rtt int64) { q.busyUntil = now + queueDelay + rtt }
 
-// idleAt is when the source will count as empty; 0 for never.
+// idleAt returns when the broker's queue will count as empty because its credit has stayed unused. It returns 0 if the
+// source is not a broker, has no credit, or counts as empty already.
 func (s *source) idleAt() int64 {
 	if s.broker == nil || s.Available == 0 || s.Credit == 0 {
 		return 0
@@ -50,7 +55,8 @@ func (s *source) idleAt() int64 {
 	return s.broker.busyUntil
 }
 
-// creditFell tells the sources that stand for brokers that a receiver has left, or has given up credit.
+// creditFell is called when a receiver has left or has given up credit. It marks the Stored sources as possibly having more
+// credit than the receivers, so that their links reclaim any excess.
 func (c *remoteCredit) creditFell() {
 	m := c.edgeCredit()
 	for s := range m.sources(storing).All {
@@ -61,29 +67,32 @@ func (c *remoteCredit) creditFell() {
 	}
 }
 
-// fromBrokers tells whether all that waits for the address's destinations, here and at its sources,
-// comes from brokers.
+// fromBrokers reports whether the address has a Stored source, and all messages that are queued here or reported by sources
+// come from brokers.
 func (c *remoteCredit) fromBrokers() bool {
 	m := c.edgeCredit()
 	return m != nil && m.sums.stored > 0 && m.sums.wanted == 0 && m.sums.storedWaiting == int(c.waits.count)
 }
 
-// multicastDemand is how many messages more the fastest destination takes.
+// multicastDemand returns how many more messages the destination with the most spare credit can take, beyond those that are
+// queued for it. It returns 0 unless the address's credit gate is open.
 func (c *remoteCredit) multicastDemand() (n int) {
 	if c.host.Gate() == links.GateOpen {
-		for _, s := range c.dests.list {
-			n = max(n, int(s.credit())-s.queue.len())
+		for _, dest := range c.dests.list {
+			n = max(n, int(dest.credit())-dest.queue.len())
 		}
 	}
 	return n
 }
 
-// fedByBroker reports whether messages come from an auto-link, here or at another router.
+// fedByBroker reports whether the address gets messages from a broker: through a Stored source, or through interior routers
+// that all report a broker's backlog.
 func (c *remoteCredit) fedByBroker() bool {
 	return c.supplies() && c.supply.Stored() || c.edgeCredit() != nil && c.edges.sums.stored > 0
 }
 
-// wakeBrokers has the links from brokers ask for credit again, because multicastDemand has grown.
+// wakeBrokers makes the links of the Stored sources ask for their window again. It is called when multicastDemand has
+// grown.
 func (c *remoteCredit) wakeBrokers(by *transport.Conn) {
 	for s := range c.edgeCredit().sources(storing).All {
 		s.wake(by)

@@ -6,9 +6,14 @@ import (
 	"sluice/router/internal/base/indexed"
 )
 
-// Debug builds compare the sums and indexes of an address with a full recount at each event.
+// An address with many edge connections keeps sums, heaps and wake-up thresholds incrementally, so that an event does not
+// have to visit every peer (credit_source_sums.go, credit_edge_queues.go, credit_watchlist.go). Debug builds
+// (buffers.Poisoned) compare them with a full recount, using the functions in this file, under the lock of the address.
+//
+// A source is a metered incoming link, and a proxy is an outgoing link on which the address reports its backlog. A peer is
+// touched if it is marked for a visit at the next unlock.
 
-// check panics if a sum is wrong, or if a peer that is not touched should be.
+// check panics if the sums or subsets of the sources are wrong, or if a peer that needs a visit is not touched.
 func (m *edgeCredit) check(b *backlog, now int64) {
 	var sums sourceSums
 	for p := range m.all.All {
@@ -26,6 +31,8 @@ func (m *edgeCredit) check(b *backlog, now int64) {
 	m.remote.checkEdgeQueues()
 }
 
+// checkThresholds panics if p, which is not touched, needs a visit now, or has a threshold so high that it would miss a
+// deadline or new credit.
 func (m *edgeCredit) checkThresholds(p *edgePeer, b *backlog, now int64) {
 	armedBy := func(l level, limit int64) bool {
 		return p.thresholdAt[l] != 0 && m.watch.thresholds[l].Key(p.thresholdAt[l])[0] <= limit
@@ -49,7 +56,8 @@ func (m *edgeCredit) checkThresholds(p *edgePeer, b *backlog, now int64) {
 	}
 }
 
-// checkEdgeQueues panics if a queue or a request has not got its rank.
+// checkEdgeQueues panics if a competing queue or request is missing from its heap in edgeQueues or has an outdated key, or
+// if the totals of edgeQueues are wrong.
 func (c *remoteCredit) checkEdgeQueues() {
 	if c == nil || c.waits.edges == nil {
 		return
@@ -80,6 +88,7 @@ func (c *remoteCredit) checkEdgeQueues() {
 	assert(backlog == e.backlog && requests == e.requests && ranked == e.byAge.Len()+e.byTurn.Len(), "the sums of the queues are wrong", e)
 }
 
+// assert panics with the message otherwise and a dump of subject unless holds is true.
 func assert(holds bool, otherwise string, subject any) {
 	if !holds {
 		panic(fmt.Sprintf("BUG: %s: %+v", otherwise, subject))

@@ -5,18 +5,22 @@ import (
 	"sluice/router/internal/base/indexed"
 )
 
-// A routerIndex finds the few of many destinations at other routers that a message may go to: a partner needs
-// credit, or is the nearest and gets the message on trust. Its methods may be called for nil.
+// A routerIndex avoids a scan of all remote destinations of an address for each message. Of the many destinations at peer
+// sluice routers, few can take a message: those that have granted credit, and the nearest, which may get a message without
+// credit. The index finds the nearest, and the address's credit.Demand knows the others.
+//
+// It is guarded by the lock of the address. The methods put and drop may be called on nil.
 type routerIndex struct {
-	partners indexed.Heap[*Destination] // by cost, and then by turn
-	others   indexed.Set[*Destination]  // behind next hops: no more than there are neighbours
-	found    []*Destination             // the last result
+	partners indexed.Heap[*Destination] // destinations at peer routers, by path cost and then least recently chosen
+	others   indexed.Set[*Destination]  // the other destinations that lead to routers; at most one for each neighbour
+	found    []*Destination             // the last result, whose memory is reused
 }
 
-// fewRouters are looked at one by one.
+// fewRouters is the number of remote destinations up to which no index is used.
 const fewRouters = 2
 
-// index is nil unless the address asks more than fewRouters for credit, or has done so.
+// index returns the routerIndex. It is nil unless the address has had more than fewRouters remote destinations while it
+// asked for credit. It may be called on nil.
 func (c *remoteCredit) index() *routerIndex {
 	if c == nil {
 		return nil
@@ -24,49 +28,51 @@ func (c *remoteCredit) index() *routerIndex {
 	return c.routers
 }
 
-// indexRouters makes the index when it is needed.
+// indexRouters creates the index if the address has more than fewRouters remote destinations.
 func (c *remoteCredit) indexRouters() {
 	if c.routers == nil && len(c.dests.routers) > fewRouters {
 		c.routers = new(routerIndex)
-		for _, s := range c.dests.routers {
-			c.routers.put(s)
+		for _, dest := range c.dests.routers {
+			c.routers.put(dest)
 		}
 	}
 }
 
-// put adds a destination, or notes its new cost or turn.
-func (r *routerIndex) put(s *Destination) {
+// put adds dest, or updates its position after its cost or turn has changed. It ignores local receivers.
+func (r *routerIndex) put(dest *Destination) {
 	switch {
 	case r == nil:
-	case s.partner != nil:
-		r.partners.Put(s, &s.indexAt, indexed.Key{int64(s.cost), int64(s.turn)})
-	case s.elsewhere():
-		r.others.Put(s, &s.indexAt, true)
+	case dest.partner != nil:
+		r.partners.Put(dest, &dest.indexAt, indexed.Key{int64(dest.cost), int64(dest.turn)})
+	case dest.elsewhere():
+		r.others.Put(dest, &dest.indexAt, true)
 	}
 }
 
-func (r *routerIndex) drop(s *Destination) {
+// drop removes dest from the index.
+func (r *routerIndex) drop(dest *Destination) {
 	if r == nil {
 		return
 	}
 	clear(r.found[:cap(r.found)])
-	if s.partner != nil {
-		r.partners.Remove(&s.indexAt)
+	if dest.partner != nil {
+		r.partners.Remove(&dest.indexAt)
 	} else {
-		r.others.Put(s, &s.indexAt, false)
+		r.others.Put(dest, &dest.indexAt, false)
 	}
 }
 
-// begin starts a result with the destinations that are not at partners.
+// begin starts a new result in r.found, with the destinations that are not at peer routers.
 func (r *routerIndex) begin() {
 	r.found = r.found[:0]
-	for s := range r.others.All {
-		r.found = append(r.found, s)
+	for dest := range r.others.All {
+		r.found = append(r.found, dest)
 	}
 }
 
-// candidates returns destinations at other routers, among them the best that can take d, which is in q. Without d they
-// include all that have credit. The result is valid until the next call.
+// candidates returns a subset of the remote destinations that includes the best one that can take d, which belongs to q. If
+// d is nil, the subset includes all that have credit and that q may use. The caller still has to check each candidate. The
+// result is valid until the next call of candidates or nearestCandidates.
 func (p *destinations) candidates(q *queue, d *links.Delivery, c *remoteCredit) []*Destination {
 	r := c.index()
 	if r == nil || c.demand == nil || len(p.routers) <= fewRouters {
@@ -76,12 +82,12 @@ func (p *destinations) candidates(q *queue, d *links.Delivery, c *remoteCredit) 
 	if !q.mayGoRemote() {
 		return r.found
 	}
-	if s, _, ok := r.partners.First(); ok && c.sendsWithoutCredit(s, q, d) {
-		if !p.may(q, s) || q.avoids(s) || s.AwaitRoom() {
+	if dest, _, ok := r.partners.First(); ok && c.sendsWithoutCredit(dest, q, d) {
+		if !p.may(q, dest) || q.avoids(dest) || dest.AwaitRoom() {
 			return p.routers
 		}
-		if s.credit() <= 0 {
-			r.found = append(r.found, s)
+		if dest.credit() <= 0 {
+			r.found = append(r.found, dest)
 		}
 	}
 	for load := range c.demand.Credited {
@@ -90,7 +96,8 @@ func (p *destinations) candidates(q *queue, d *links.Delivery, c *remoteCredit) 
 	return r.found
 }
 
-// nearestCandidates is the same for the nearest that what is in q may go to, with or without capacity.
+// nearestCandidates returns a subset of the remote destinations that includes the nearest one that the messages of q may go
+// to, whether or not it has capacity. The result is valid until the next call of candidates or nearestCandidates.
 func (p *destinations) nearestCandidates(q *queue, c *remoteCredit) []*Destination {
 	if len(p.routers) <= fewRouters {
 		return p.routers
@@ -100,11 +107,11 @@ func (p *destinations) nearestCandidates(q *queue, c *remoteCredit) []*Destinati
 		return p.routers
 	}
 	r.begin()
-	if s, _, ok := r.partners.First(); ok && q.mayGoRemote() {
-		if !p.may(q, s) {
+	if dest, _, ok := r.partners.First(); ok && q.mayGoRemote() {
+		if !p.may(q, dest) {
 			return p.routers
 		}
-		r.found = append(r.found, s)
+		r.found = append(r.found, dest)
 	}
 	return r.found
 }

@@ -2,23 +2,29 @@ package forward
 
 import "sluice/router/internal/base/indexed"
 
+// A source is a metered incoming link (credit_source.go), and an address may have thousands. This file keeps totals and
+// subsets of the active sources, so that an event does not have to visit them all. The totals always equal the sum of
+// source.counted, provided that noteChanged or recount follows each change of a source. A source is Stored if its messages
+// are at a broker. Everything here is guarded by the lock of the address.
+
 // sourceSums are the totals of the active sources of an address.
 type sourceSums struct {
-	backlog       indexed.Backlog // what waits at their peers
-	wanted        int             // of that, what is not at brokers
-	shared        int             // sources whose peers have other destinations
-	stored        int             // sources that stand for brokers
-	storedWaiting int             // their messages that wait here
-	fetching      int             // the credit that they are about to use
+	backlog       indexed.Backlog // the messages that wait at their peers
+	wanted        int             // of these messages, the number that are not at brokers
+	shared        int             // number of sources whose peers have other destinations
+	stored        int             // number of Stored sources
+	storedWaiting int             // messages of Stored sources that are queued at the address
+	fetching      int             // unreserved credit of Stored sources with a backlog, which they are about to use
 }
 
-// A sourceCount is what one source adds to the sums. It is zero for one that is not active.
+// A sourceCount is the contribution of one source to sourceSums. It is zero for a source that is not active.
 type sourceCount struct {
 	available, storedWaiting, fetching int
 	priority                           uint8
 	shared, stored                     bool
 }
 
+// count computes the source's contribution from its current state.
 func (s *source) count() (n sourceCount) {
 	if !s.isActive() {
 		return n
@@ -33,7 +39,7 @@ func (s *source) count() (n sourceCount) {
 	return n
 }
 
-// add counts a source (sign = 1), or takes it off (-1).
+// add adds the contribution of a source to the totals (sign = 1), or subtracts it (sign = -1).
 func (t *sourceSums) add(n sourceCount, sign int) {
 	t.backlog.Count(n.available, n.priority, sign)
 	t.storedWaiting += sign * n.storedWaiting
@@ -48,7 +54,7 @@ func (t *sourceSums) add(n sourceCount, sign int) {
 	}
 }
 
-// recount brings the source's part of the sums up to date.
+// recount brings the source's contribution to the totals up to date.
 func (s *source) recount() {
 	if n := s.count(); n != s.counted {
 		sums := &s.remote.edges.sums
@@ -58,8 +64,8 @@ func (s *source) recount() {
 	}
 }
 
-// changed follows each change of a source. It updates the sums, the subsets and the ranks of its queues, and has its
-// peer visited when the address is unlocked.
+// noteChanged must follow each change of a source. It updates the totals and the subsets, marks the source's queues for
+// ranking, and marks its peer for a visit when the address is unlocked.
 func (s *source) changed() {
 	s.recount()
 	if e := s.remote.waits.edges; e != nil {
@@ -74,17 +80,18 @@ func (s *source) changed() {
 	}
 }
 
-// A subset has the active sources that an uncommon event concerns.
+// A subset names the active sources that are affected by one kind of uncommon event.
 type subset uint8
 
 const (
-	storing   subset = iota // they stand for brokers
-	reserving               // they have reservations
-	returning               // see source.returned
-	draining                // a drain may have to wait for them
-	subsets
+	storing   subset = iota // Stored sources
+	reserving               // sources with reservations
+	returning               // sources to which a message has been returned (source.returned)
+	draining                // sources for which a drain may have to wait
+	subsets                 // the number of subsets
 )
 
+// isIn reports whether the source belongs in the given subset.
 func (s *source) isIn(set subset) bool {
 	switch {
 	case !s.isActive():
@@ -100,10 +107,11 @@ func (s *source) isIn(set subset) bool {
 	return s.Available > 0 || s.Stored || peer.ByNeed || !peer.MeshCredit
 }
 
-// noSources is always empty.
+// noSources is the result of sources for an address without an edgeCredit. It is always empty.
 var noSources indexed.Set[*source]
 
-// sources returns active sources, among them all of a subset; all for subsets. M may be nil.
+// sources returns a set of active sources that includes the given subset. It returns all active sources if the argument is
+// subsets, or if there is no watchlist to keep the subsets. It may be called on nil.
 func (m *edgeCredit) sources(set subset) *indexed.Set[*source] {
 	switch {
 	case m == nil:

@@ -5,33 +5,38 @@ import (
 	"hash/maphash"
 )
 
-// A defaultRoute decides which messages of one link take the anonymous link from an edge router to its interior router.
-// They do so unless their address has a link of its own, and they keep doing so while earlier ones are on that way.
+// A defaultRoute keeps the messages of one anonymous link at an edge router in order. A message can reach the interior
+// router in two ways: over the link of its address, if the address has one, or by the default route, which is the anonymous
+// link of the uplink. An address may get its own link at any time, and its messages must then stay on the default route
+// while earlier ones are still in flight there. So a defaultRoute remembers the addresses that have recently used it. It
+// may report an address in error, which only keeps messages on the default route for longer.
+//
+// It is guarded by the lock of the incoming link's connection.
 type defaultRoute struct {
 	last []byte // the address of the last message
 
-	// Hashes of the addresses whose messages may not have reached the interior router. The older generation
-	// is forgotten when the newer one has more addresses than there are messages in flight.
+	// Two generations of hashes of the addresses whose messages may not have reached the interior router yet. The older
+	// generation is discarded when the newer one has more addresses than there are messages in flight.
 	newer, older map[uint64]struct{}
 }
 
-// minGeneration is the smallest number of addresses in a generation.
+// minGeneration is the minimum number of addresses in a generation before a new one is started.
 const minGeneration = 1024
 
-// An edgeView is what an edge router knows of the receivers of an address.
+// An edgeView is a snapshot of the facts from which an edge router chooses the route of a message.
 type edgeView struct {
-	multicast bool
+	multicast bool // the address has the multicast distribution
 	workQueue bool // the message has to stay at its address until a worker has dealt with it
 	local     bool // receivers at this router may take the message
-	linked    bool // the address has a link of its own to the interior router
+	linked    bool // the address has its own link to the interior router
 	unlinking bool // that link is about to be detached
-	stranded  bool // a binding has led to the address, which has no destination any more
-	fallback  bool // the twin of the address takes what has no destination
+	stranded  bool // a binding of an exchange has led to the address, which has no destination any more
+	fallback  bool // the fallback address takes the messages that have no destination
 	delegated bool // the message is for subscriptions at other routers
 }
 
-// ways reports whether a message takes the default route, and if so whether it goes to the local receivers too.
-// Follows reports whether earlier messages to its address are still on that route.
+// routes reports whether a message takes the default route, and if so, whether it also goes to the local receivers. The
+// function follows reports whether earlier messages to the same address are still on that route.
 func (v edgeView) ways(follows func() bool) (up, local bool) {
 	switch {
 	case v.local && !v.multicast, v.workQueue:
@@ -43,7 +48,8 @@ func (v edgeView) ways(follows func() bool) (up, local bool) {
 	return v.local || v.delegated || (v.multicast || v.stranded) && !v.fallback, v.local
 }
 
-// sent remembers the address of a message. InFlight counts the messages on the route, with this one.
+// noteSent records that a message to the given address takes the route. The function inFlight counts the messages on the
+// route, including this message.
 func (r *defaultRoute) sent(to []byte, inFlight func() int64) {
 	if r.newer != nil && bytes.Equal(r.last, to) {
 		return
@@ -55,7 +61,8 @@ func (r *defaultRoute) sent(to []byte, inFlight func() int64) {
 	r.newer[maphash.Bytes(nameSeed, to)] = struct{}{}
 }
 
-// carries reports whether messages to an address may still be on the route.
+// carries reports whether messages to the given address may still be on the route. It forgets all addresses if no message
+// is in flight.
 func (r *defaultRoute) carries(to []byte, inFlight func() int64) bool {
 	if r.newer == nil {
 		return false

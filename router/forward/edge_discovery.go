@@ -8,15 +8,18 @@ import (
 	"sluice/router/address"
 )
 
-// An edge router learns whether an address has receivers elsewhere a round trip after its first sender
-// has attached. Senders get no credit until then. Their first messages would miss remote multicast
-// receivers, go to a fallback, or be dropped if the receivers of this router left.
+// An edge router learns whether an address has remote receivers one round trip after the address's first sender has
+// attached. This wait is called discovery, and clients get no credit during it. Otherwise their first messages would miss
+// remote multicast receivers, go to a fallback address, or be dropped if the local receivers left.
+//
+// The state is guarded by the lock of the address, except that the deadline, Address.discoverBy, can be read without it.
 
-// discoveryTimeout ends that wait if the interior router does not answer.
+// discoveryTimeout is the time after which a sweep ends discovery if the interior router has not answered.
 const discoveryTimeout = int64(2 * time.Second)
 
-// discover begins the wait, for the first sender. Without MeshCredit, an interior router says nothing if there are
-// no receivers. That makes the wait longer, so it is only for messages that would miss a receiver, or if the answer is required.
+// discover starts discovery at an edge router, unless the answer is known already. An interior router without mesh credit
+// does not answer if there are no receivers, which makes the wait longer. With such a router, discovery therefore takes
+// place only if messages could miss a receiver without it, or if required is set.
 func (a lockedAddress) discover(required bool) {
 	beyond := a.hooks.Beyond
 	if beyond == nil || a.senders.discovered || knownName(a.Key) == address.Management {
@@ -28,22 +31,25 @@ func (a lockedAddress) discover(required bool) {
 	}
 }
 
+// discovering reports whether discovery is in progress. It needs no lock.
 func (a *Address) discovering() bool { return a.discoverBy.Load() != 0 }
 
+// endDiscovery ends discovery if it is in progress, and makes the senders' links ask for credit again.
 func (a lockedAddress) endDiscovery(by *transport.Conn) {
 	if a.discoverBy.Swap(0) != 0 {
 		a.senders.tell(by)
 	}
 }
 
-// CancelDiscovery ends the present wait, because no answer will come. A later first sender waits again.
+// CancelDiscovery ends the current discovery, because no answer will come. A later first sender starts discovery again.
 func (a *Address) CancelDiscovery() {
 	la := a.lock()
 	defer la.mu.Unlock()
 	la.endDiscovery(nil)
 }
 
-// SetDiscovered tells an edge router's address whether it knows of the receivers beyond its uplink.
+// SetDiscovered records whether an edge router knows about the address's receivers behind the uplink. If known is true,
+// discovery ends. In either case it clears the mark that TryUnlink has set.
 func (a *Address) SetDiscovered(known bool, by *transport.Conn) {
 	la := a.lock()
 	defer la.mu.Unlock()
@@ -53,8 +59,9 @@ func (a *Address) SetDiscovered(known bool, by *transport.Conn) {
 	}
 }
 
-// TryUnlink reports whether the address can do without s, its link to the interior router. If so, new senders and messages
-// no longer rely on that link, and the caller must detach it and call SetDiscovered.
+// TryUnlink reports whether the address can do without s, its outgoing link to the interior router: it has no senders, and
+// no message is being enqueued, is queued, or is in flight on s. If so, new senders and messages no longer rely on that
+// link, and the caller must detach it and call SetDiscovered.
 func (a *Address) TryUnlink(s *links.Sender) bool {
 	la := a.lock()
 	defer la.mu.Unlock()

@@ -1,13 +1,18 @@
 package forward
 
-// An edge router hears of remote receivers only while an address has a sender. Anonymous links and exchanges are not
-// attached to the addresses that they feed, so together they count as one sender wherever a local worker would otherwise
-// get all their messages. So do the jobs of a work queue, which outlast their senders.
+// An edge router learns of remote receivers only while an address has a sender. Anonymous links and exchanges are not
+// attached to the addresses that they feed, so a local receiver would get all their messages, and remote receivers none. To
+// prevent that, they together count as one indirect sender of an address that has local receivers. The jobs of a work queue
+// count in the same way, because they outlast their senders.
+//
+// Address.indirect is the number of sweeps for which the indirect sender still counts, and is guarded by the lock of the
+// address. The indirect sender is included in senders.public exactly while that number is not 0.
 
-// indirectSweeps is for how many sweeps they count after their last message has left.
+// indirectSweeps is the number of sweeps for which the indirect sender counts after its last message has left.
 const indirectSweeps = 30
 
-// noteIndirectSender is called, under no lock, before such messages are enqueued.
+// noteIndirectSender is called before messages from an anonymous link or an exchange are enqueued. It takes the lock of the
+// address.
 func (a *Address) noteIndirectSender() {
 	if a.hooks.Beyond == nil || a.multicasts() {
 		return
@@ -19,6 +24,7 @@ func (a *Address) noteIndirectSender() {
 	}
 }
 
+// renewIndirectSender adds the indirect sender if there is none, and restarts its countdown.
 func (a lockedAddress) renewIndirectSender() {
 	if a.indirect == 0 {
 		a.announceSenders(1)
@@ -27,6 +33,8 @@ func (a lockedAddress) renewIndirectSender() {
 	a.indirect = indirectSweeps
 }
 
+// sweepIndirectSender advances the countdown, unless messages are queued or jobs are retained for another attempt. It
+// removes the indirect sender when the countdown ends, or earlier if the address has no local receiver and keeps no jobs.
 func (a lockedAddress) sweepIndirectSender() {
 	switch {
 	case a.waits.count > 0, a.keepsJobs() && a.retained.Load() > 0:

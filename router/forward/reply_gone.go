@@ -9,25 +9,29 @@ import (
 	"sluice/router/internal/addressing/reserved"
 )
 
-// Only the router that has made a reply address knows that it has ended for good. It tells the others in the outcome of
-// a reply, and in its refusal of credit. A reply that cannot reach that router is released, since its requester may be waiting.
+// This file recognizes replies to a generated reply address that has ended for good ("gone"). Only the router that created
+// the address can know that. It informs other routers through the outcome of a reply, and when it refuses their requests
+// for credit. A reply that cannot reach that router is released as usual, since the requester may still be waiting.
 
-// gone reports whether a is a reply address of this router that has ended.
+// gone reports whether a is a reply address of this router that has ended for good. It takes the lock of the address.
 func (a *Address) gone() bool {
 	la := a.lock()
 	defer la.mu.Unlock()
 	return la.gone()
 }
 
+// gone is Address.gone for a caller that holds the lock.
 func (a lockedAddress) gone() bool { return len(a.dests.list) == 0 && a.closedToReceivers() }
 
-// namesGone is the same for a message whose address is not in the table.
+// namesGone reports whether d is addressed to a reply address that this router has generated. It is called for a message
+// whose address is not in the address table, so such an address has ended.
 func namesGone(d *links.Delivery) bool {
 	_, id, _ := strings.Cut(d.From().Peer().Self, "/")
 	return reserved.Generated(address.Parse(string(d.To()), address.Identity{ID: id}))
 }
 
-// countGone counts n replies to such an address, and returns their outcome.
+// countGone returns the outcome for n replies of d whose address has ended. It counts them as undelivered, unless they are
+// discarded like messages to a topic without subscribers (links.Delivery.GoneOutcome).
 func (s *Stats) countGone(d *links.Delivery, n int) messaging.DeliveryState {
 	outcome, discarded := d.GoneOutcome()
 	if !discarded {

@@ -10,20 +10,26 @@ import (
 	"sluice/router/internal/forwarding/absence"
 )
 
-// A JMS requester may create its temporary queue, send the request, and only then create the consumer. While the queue
-// has no consumer, a vacancy stands in for one, so replies wait at the address. They are accepted at once, within the
-// bounds of replies.go, because the requester's send returns only after the service has replied.
+// This file holds replies at a temporary queue until its consumer attaches. A JMS requester may create its temporary queue,
+// send the request, and only then create the consumer. While the queue has no consumer, a placeholder consumer (vacancy)
+// stands in, so replies wait at the address. The requester's send returns only after the service has replied, so the router
+// accepts such replies at once, before it has delivered them, within the limits maxReplies and maxReplyBytes.
+//
+// The queue lasts as long as the link that created it, or a consumer, is attached. The methods of lockedAddress need the
+// lock of the address held.
 
 const (
-	// earlyReplyCredit is what other routers get for such replies, beyond those that wait.
+	// earlyReplyCredit is the credit that other routers get for such replies, beyond the replies that are already queued.
 	earlyReplyCredit = 16
-	// maxEarlyReply is the largest that is accepted. A larger one comes on a stream link, and would keep it from others.
+	// maxEarlyReply is the size in bytes of the largest reply that is accepted early. A larger reply arrives from another
+	// router on a link for streamed messages, and would keep that link from other messages.
 	maxEarlyReply = 128 << 10
-	// consumerWait is how long a service waits for the outcome of a reply that exceeds the bounds.
+	// consumerWait is how long a reply that was not accepted early waits for the consumer, while its service waits for the
+	// outcome.
 	consumerWait = int64(5 * time.Second)
 )
 
-// hasCreator reports whether the link that created the address is attached.
+// hasCreator reports whether the link that created the address, with a dynamic terminus, is still attached.
 func (a lockedAddress) hasCreator() bool {
 	for r := range a.senders.all {
 		if r.Info().Dynamic {
@@ -36,25 +42,29 @@ func (a lockedAddress) hasCreator() bool {
 // awaitsConsumer reports whether the address is a temporary queue without a consumer.
 func (a lockedAddress) awaitsConsumer() bool { return a.replies != nil && a.vacancy() != nil }
 
-// acceptEarly accepts a reply that has begun to wait for a consumer, if the queue can keep it.
+// acceptEarly accepts d, a reply that has just been queued for a future consumer, if the queue can afford to keep it.
 func (a lockedAddress) acceptEarly(d *links.Delivery, by *transport.Conn) {
 	switch {
 	case a.waits.count > maxReplies, a.waits.bytes > maxReplyBytes, a.memory().Short():
-	case a.burdensSender(d) && !d.From().Peer().Router: // whose connection may be busy for others
+	case a.burdensSender(d) && !d.From().Peer().Router: // a router's connection may be using its quota for other senders
 	case !d.Complete(), d.Largest() > maxEarlyReply:
-	case d.Shares() > 0, d.IsBranch(), d.Left() < d.Len(): // others have a say in its outcome
+	case d.Shares() > 0, d.IsBranch(), d.Left() < d.Len(): // its outcome also depends on other destinations or messages
 	default:
 		d.AcceptEarly(by)
 	}
 }
 
-// burdensSender reports whether the connection of d, to which it stays charged, needs its quota for other messages.
+// burdensSender reports whether keeping d could take memory that is needed for other messages. The message stays charged to
+// the connection on which it arrived, so that is the case if the connection holds more than a quarter of its quota, or if
+// the router is short of memory.
 func (a lockedAddress) burdensSender(d *links.Delivery) bool {
 	return a.memory().Short() || d.Holder().Held() > a.memory().Share()/4
 }
 
-// sweepEarlyReplies fails the replies that have waited too long for a consumer, and reports whether there were any.
-// Another router would only send a released one again.
+// sweepEarlyReplies drops the replies that have waited too long for a consumer, and reports whether there were any. Their
+// outcome is modified with delivery-failed, because another router would only send a released reply again. The limit is
+// consumerWait if a service waits for the outcome, and absence.Long otherwise. A complete reply that is already settled is
+// dropped only if it also burdens its sender.
 func (a lockedAddress) sweepEarlyReplies(now int64) (dropped bool) {
 	if !a.awaitsConsumer() {
 		return false
@@ -76,10 +86,11 @@ func (a lockedAddress) sweepEarlyReplies(now int64) (dropped bool) {
 	return dropped
 }
 
-// consumerCame ends the vacancy of a temporary queue, to which s has just been added.
-func (a lockedAddress) consumerCame(s *Destination) {
+// handleConsumerAttached removes the placeholder consumer of a temporary queue to which dest has just been added. If dest
+// has a filter, the queued replies enter the address again, so that the filter is applied to them.
+func (a lockedAddress) consumerCame(dest *Destination) {
 	a.removeVacancy()
-	if s.wants == nil {
+	if dest.wants == nil {
 		return
 	}
 	for q := range a.queues {
@@ -87,14 +98,15 @@ func (a lockedAddress) consumerCame(s *Destination) {
 	}
 }
 
-// closedToReceivers reports whether a is a reply address that ends with its last receiver. Only a temporary destination
-// outlasts that, while the link that created it is attached.
+// closedToReceivers reports whether a is a generated reply address that ends with its last receiver. Only a temporary
+// destination outlasts that receiver, and only while the link that created it is attached.
 func (a lockedAddress) closedToReceivers() bool {
 	name, _ := address.ParseKey(a.Key)
 	return reserved.Generated(name) && !a.hasCreator()
 }
 
-// creatorLeft ends all waiting for the consumer of a temporary destination. It is called under no lock.
+// handleCreatorDetached is called when the link that created a temporary destination has detached. It ends the wait for a
+// consumer, and makes the senders check their credit gate again. The caller must not hold the lock of the address.
 func (a *Address) creatorLeft() {
 	a.endVacancy(func(la lockedAddress, _ *vacancy) bool { return la.closedToReceivers() })
 	la := a.lock()

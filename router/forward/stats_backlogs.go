@@ -2,35 +2,40 @@ package forward
 
 import "sluice/links"
 
-// A Backlog is what one destination has not finished.
+// This file takes snapshots of the unfinished work of each destination, from which the router finds slow subscribers and
+// stalled receivers.
+
+// A Backlog is a snapshot of the messages that one destination has not finished.
 type Backlog struct {
-	Link      *links.Sender // nil for receivers behind other routers
-	Routers   []string      // that have those; read-only
-	Waiting   int           // messages that it has no credit or room for, here or at other routers
-	Unsettled int
-	Done      uint32 // counts finished messages, as a serial number
-	Topic     string // of a message that waits for a subscription, if that is known
+	Link      *links.Sender // the outgoing link; nil for receivers behind other routers
+	Routers   []string      // the IDs of the routers that have those receivers; read-only
+	Waiting   int           // messages for which the destination has no credit or room, here or at other routers
+	Unsettled int           // messages that are bound to the destination and have no outcome
+	Done      uint32        // messages that have had an outcome or have come back, as a serial number
+	Topic     string        // the topic of a message that waits for a subscription, if known
 }
 
-// Backlogs returns those that are not empty. Receivers that are being skipped hold up nobody, and are left out.
+// Backlogs returns the backlogs of the destinations that have waiting or unsettled messages. Receivers that are being
+// skipped as too slow are left out, since they delay no sender. It takes the lock of the address.
 func (a *Address) Backlogs() (list []Backlog) {
 	la := a.lock()
 	defer la.mu.Unlock()
 	if la.subscriber().isSkipped() {
 		return nil
 	}
-	for _, s := range la.dests.list {
-		if b := s.backlog(); b.Waiting+b.Unsettled > 0 && !s.lag.isSkipped() {
+	for _, dest := range la.dests.list {
+		if b := dest.backlog(); b.Waiting+b.Unsettled > 0 && !dest.lag.isSkipped() {
 			list = append(list, b)
 		}
 	}
 	return list
 }
 
+// backlog returns the snapshot for s. The caller holds the lock of the address.
 func (s *Destination) backlog() Backlog {
 	a, next := s.address.held(), s.queue
 	b := Backlog{Link: s.Link(), Waiting: s.queue.len(), Unsettled: int(int32(s.Load())), Done: s.Done()}
-	if !a.multicasts() { // workers share one backlog
+	if !a.multicasts() { // competing receivers share one backlog
 		b.Waiting = int(a.waits.count)
 		for _, q := range a.waits.others {
 			b.Waiting -= q.len() - q.offered()
@@ -53,7 +58,7 @@ func (s *Destination) backlog() Backlog {
 	return b
 }
 
-// FanOut returns the other addresses that get messages of this one: subscriptions, and the targets of bindings.
+// FanOut returns the other addresses that get the messages of a: subscriptions, and the targets of bindings.
 func (a *Address) FanOut() []*Address {
 	if !a.resolves() {
 		return nil

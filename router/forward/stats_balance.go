@@ -5,7 +5,13 @@ import (
 	"sluice/router/address"
 )
 
-// enterBalance counts a batch that has come for the address.
+// A balance (links.Balance) counts the messages that have entered for an address, and how each of them has ended. The
+// router's links.Ledger keeps the balances by name, so they outlast their addresses. An address acquires its balance with
+// its first message, and releases it when the address is removed. The pointer is changed under the lock of the address, and
+// read without it.
+
+// enterBalance enters a batch that has arrived on r in the address's balance. If the address has no balance, each message
+// looks for one by its own address.
 func (a *Address) enterBalance(r *links.Receiver, batch []*links.Delivery) {
 	if len(batch) == 0 {
 		return
@@ -19,7 +25,9 @@ func (a *Address) enterBalance(r *links.Receiver, batch []*links.Delivery) {
 	}
 }
 
-// balance returns that of the address, for which r has brought d. It is nil for an address that only leads to others.
+// balance returns the balance for d, which has arrived on r, and acquires it if necessary. It returns nil if the address
+// has none: for example, if it is neither a mobile nor a reply address, and so only leads to other addresses. Topics
+// without links share one balance.
 func (a *Address) balance(r *links.Receiver, d *links.Delivery) *links.Balance {
 	p := a.Stats.parties()
 	if b := p.balance.Load(); b != nil {
@@ -42,6 +50,8 @@ func (a *Address) balance(r *links.Receiver, d *links.Delivery) *links.Balance {
 	return a.acquireBalance(ledger, r.Info().Address)
 }
 
+// acquireBalance returns the address's balance, and acquires it under the given name if there is none. An address that has
+// been removed acquires none, because it would never be released.
 func (a *Address) acquireBalance(ledger *links.Ledger, name string) *links.Balance {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -53,7 +63,7 @@ func (a *Address) acquireBalance(ledger *links.Ledger, name string) *links.Balan
 	return p.balance.Load()
 }
 
-// releaseBalance is called under the lock of an address that has been removed.
+// releaseBalance releases the balance of an address that has been removed.
 func (a lockedAddress) releaseBalance() {
 	if p := a.Stats.byParty.Load(); p != nil {
 		if b := p.balance.Swap(nil); b != nil {

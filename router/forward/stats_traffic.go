@@ -8,20 +8,22 @@ import (
 	"sluice/router/internal/base/traffic"
 )
 
-// parties splits an address's messages by the kind of peer. Ingress from clients is what remains
-// of Stats.Ingress, so the common path needs no counter of its own.
+// parties splits the message counts of an address by the kind of peer: client, broker, or the network itself. From these
+// counts, Traffic derives how many messages have entered and left the network, without counting a message again at each
+// router. Ingress from clients is the remainder of Stats.Ingress, so the common path needs no counter of its own.
 type parties struct {
-	fromBrokers atomic.Uint64
-	relayed     atomic.Uint64 // from edge connections, services and exchanges
-	viaEdge     atomic.Uint64 // of relayed, those that the edge router had no address to count at
-	passedUp    atomic.Uint64 // at an edge router, those that count in viaEdge of its interior router
-	shown       atomic.Uint64 // see Stats.Shown
+	fromBrokers atomic.Uint64 // messages from brokers
+	relayed     atomic.Uint64 // messages from edge connections, internal services and exchanges
+	viaEdge     atomic.Uint64 // of relayed, messages that the edge router has left for this router to count
+	passedUp    atomic.Uint64 // at an edge router, messages that count in viaEdge of the interior router
+	shown       atomic.Uint64 // the highest value of Stats.Egress that Stats.Shown has returned
 
-	balance atomic.Pointer[links.Balance] // nil before the first message
+	balance atomic.Pointer[links.Balance] // how the messages have ended (stats_balance.go); nil before the first
 
-	toClients, toBrokers uint64 // guarded by the lock of the address
+	toClients, toBrokers uint64 // messages bound to clients and to brokers; guarded by the lock of the address
 }
 
+// parties returns the counts by kind of peer, and allocates them on first use.
 func (s *Stats) parties() *parties {
 	if s.byParty.Load() == nil {
 		s.byParty.CompareAndSwap(nil, new(parties))
@@ -29,6 +31,7 @@ func (s *Stats) parties() *parties {
 	return s.byParty.Load()
 }
 
+// partyOf classifies the peer of a link. A client whose link is a waypoint counts as a broker.
 func partyOf(p *links.Peer, waypoint bool) traffic.Party {
 	switch {
 	case p.Router || p.Private:
@@ -39,7 +42,8 @@ func partyOf(p *links.Peer, waypoint bool) traffic.Party {
 	return traffic.Client
 }
 
-// countIngress counts a batch that r has brought, or copies that an exchange has made of one.
+// countIngress counts a batch that has arrived on r. If copies is set, the router itself has passed the messages on from
+// another address, as an exchange does, and they do not count as coming from a client or a broker.
 func (a *Address) countIngress(r *links.Receiver, batch []*links.Delivery, copies bool) {
 	a.enterBalance(r, batch)
 	n := uint64(links.Messages(batch))
@@ -49,7 +53,7 @@ func (a *Address) countIngress(r *links.Receiver, batch []*links.Delivery, copie
 		a.counters().FromRouters.Add(n)
 	case a.unlinked():
 		if party == traffic.Client && !copies {
-			a.Stats.Ingress.Add(n) // the totals have it too, but not apart
+			a.Stats.Ingress.Add(n) // topics without links count in the router's totals, which do not separate clients
 		}
 	case copies || party == traffic.Internal:
 		a.Stats.parties().relayed.Add(n)
@@ -58,14 +62,16 @@ func (a *Address) countIngress(r *links.Receiver, batch []*links.Delivery, copie
 	}
 }
 
-// countViaEdge counts a batch from an edge router's anonymous link. Such links also carry the
-// streamed messages of addressed links, which the edge router has counted already.
+// countViaEdge counts a batch from an edge router's anonymous link as coming from clients. Such links also carry the
+// streamed messages of links with an address, which the edge router has counted already. So if mayBeStream is set, the
+// batch counts only if that edge router has no link to the address.
 func (a *Address) countViaEdge(r *links.Receiver, batch []*links.Delivery, mayBeStream bool) {
 	if !mayBeStream || !a.hasLinkFrom(r.Peer().Side) {
 		a.Stats.parties().viaEdge.Add(uint64(links.Messages(batch)))
 	}
 }
 
+// hasLinkFrom reports whether the address has an incoming link from the given edge router's connection.
 func (a *Address) hasLinkFrom(side *links.Side) bool {
 	la := a.lock()
 	defer la.mu.Unlock()
@@ -77,11 +83,11 @@ func (a *Address) hasLinkFrom(side *links.Side) bool {
 	return false
 }
 
-// Traffic counts the messages that have entered and left the mesh through the address.
+// Traffic returns the numbers of messages that have entered and left the network through the address.
 func (a *Address) Traffic() traffic.Counts {
 	s, p := &a.Stats, cmp.Or(a.Stats.byParty.Load(), new(parties))
 	c := traffic.Counts{FromBrokers: p.fromBrokers.Load()}
-	others := c.FromBrokers + p.relayed.Load() + s.FromRouters.Load() // before Ingress, which is never behind
+	others := c.FromBrokers + p.relayed.Load() + s.FromRouters.Load() // read before Ingress, which never lags behind
 	c.FromClients = s.Ingress.Load() - others + p.viaEdge.Load()
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -6,6 +6,8 @@ import (
 	"sluice/amqp/transport"
 )
 
+// This file keeps released names that the router does not use itself, so that programs which use them still compile.
+
 // Park is the former name of Delivery.Compact.
 //
 // Deprecated: Use [Delivery.Compact].
@@ -77,22 +79,22 @@ func (r *Receiver) ReportsUpstream() bool { return false }
 // Deprecated: There are no probes.
 func (u Upload) Occupies(*transport.Conn) {}
 
-// Stopped returns the stream whose next bytes the link waits for.
+// Stopped returns the streamed message whose next bytes the link waits for.
 //
 // Deprecated: Use [Sender.Awaited].
 func (s *Sender) Stopped(int64) (u Upload, ok bool) { return s.Awaited() }
 
-// AbortDeadlocked aborts the message, which is Active.
+// AbortDeadlocked aborts the message, for which Active must be true.
 //
 // Deprecated: Use [Upload.Expire].
 func (u Upload) AbortDeadlocked() { u.From.breakCycle() }
 
-// Kick has c served from a place that may not take its lock.
+// Kick schedules c to be served, for a caller that may not take the lock of c.
 //
 // Deprecated: Use [transport.Conn.Wake].
 func Kick(c *transport.Conn) { c.Wake(nil) }
 
-// Review brings the round up to date, as at an address without a retry period.
+// Review updates the retry round of the message, as at an address without a retry period.
 //
 // Deprecated: Use the method of [Delivery.Job].
 func (d *Delivery) Review(outlets iter.Seq[*Outlet], sweep bool) Round {

@@ -6,22 +6,28 @@ import (
 	"sluice/amqp/transport"
 )
 
-// An event that a state table forbids changes nothing and costs the connection. The methods here report whether
-// the event is allowed; if not, the caller must release nothing.
+// This file applies events to the state machines of outgoing deliveries (Copy and controlCopy, with the table in
+// copy_states.go) and incoming deliveries (Delivery and controlDelivery, with the table in delivery_states.go).
+//
+// An event that the table forbids is a bug in the router. It leaves the state unchanged, and closes the connection with an
+// internal error. The methods step and allows report whether the event is allowed. If it is not, the caller must stop
+// without releasing anything. They take no lock to change the state, so the caller must hold the lock that guards it.
 
+// forbid reports a forbidden event as an internal error, which closes c. It always returns false.
 func forbid(c *transport.Conn, event, state fmt.Stringer) bool {
 	c.InternalError("event %q is forbidden for %s", event, state)
 	return false
 }
 
-// next is the state that follows e, or copyNever.
+// next returns the state that follows s after the event e, or copyNever if e is forbidden in s.
 func (s copyState) next(e copyEvent) copyState { return copyStates[s%copyStateCount][e%copyEventCount] }
 
-// allows is for callers that have work to do before the step.
+// allows checks e like step, but does not change the state. It is for callers that have work to do before the transition.
 func (c *Copy) allows(e copyEvent) bool {
 	return c.state.next(e) != copyNever || forbid(c.to.conn, e, c.state)
 }
 
+// step moves c to the state that follows e, and reports whether e is allowed.
 func (c *Copy) step(e copyEvent) bool {
 	next := c.state.next(e)
 	if next == copyNever {

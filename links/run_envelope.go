@@ -8,22 +8,28 @@ import (
 	"sluice/amqp/messaging"
 )
 
-// The messages of a run share one envelope, that of the first. They have the same header,
-// delivery-annotations and router annotations. The sender's own annotations may differ:
+// This file decides whether a message can join a run (a batch of similar small messages in one Delivery), and locates the
+// annotations of each message in a batch.
+//
+// All messages of a batch share the envelope of the first message, that is, the parsed form of its sections before the
+// body. They must therefore have the same header, delivery-annotations and router annotations (the message-annotations that
+// routers add). The sender's own annotations may differ, and Delivery.varies records whether they do:
 //
 //	header, delivery-annotations | map size, count | routers | sender | routers | bare message
 //	          equal                    differs        equal    differs   equal      differs
 //
-// Nothing is stored per message: its offsets follow from the size of its map.
+// No offsets are stored per message: they follow from the size of the message's annotation map and from the offsets in the
+// first message, which the type notes holds. Nothing here takes a lock.
 
 // An annotationMap locates the message-annotations of a message.
 type annotationMap struct {
-	entries span
-	items   int // keys and values
+	entries span // byte range of the map's keys and values in the message
+	items   int  // number of keys plus number of values
 }
 
-// annotationsAt finds the section at offset at of b. A missing section is an empty map. It returns
-// false for rare encodings and for errors, which are left to Delivery.open.
+// annotationsAt locates the message-annotations section that begins at offset at of the message b. If a later section
+// begins there, the result is an empty map. It returns false for rare encodings, malformed input and maps of runBelow bytes
+// or more, which are left to the general parser, Delivery.open.
 func annotationsAt(b []byte, at int) (m annotationMap, ok bool) {
 	switch s := b[at:]; {
 	case sectionOf(s) != messaging.SectionMessageAnnotations:
@@ -49,7 +55,8 @@ func beginsBare(b []byte) bool {
 	return s > messaging.SectionMessageAnnotations && s <= messaging.SectionFooter
 }
 
-// senderEntries returns the part of m that is left beside the router annotations of n.
+// senderEntries returns the range of m that holds the sender's own annotations. It assumes that the router annotations
+// before and after that range have the same sizes as in the message that n describes.
 func (n *notes) senderEntries(m annotationMap) annotationMap {
 	if n.routers {
 		m.entries.from += n.user.from - n.all.entries.from
@@ -59,25 +66,27 @@ func (n *notes) senderEntries(m annotationMap) annotationMap {
 	return m
 }
 
-// relocate makes the notes of a run those of its message b.
+// relocate adjusts the offsets in n, which describe the first message of a batch, so that they describe b, another message
+// of that batch.
 func (n *notes) relocate(b []byte) {
 	m, _ := annotationsAt(b, n.section.from)
 	move := func(s span) span {
-		by := m.entries.to - n.section.to
+		shift := m.entries.to - n.section.to
 		if s.to == 0 {
 			return s
 		} else if s.to <= n.user.from {
-			by = m.entries.from - n.all.entries.from
+			shift = m.entries.from - n.all.entries.from
 		}
-		return span{s.from + by, s.to + by}
+		return span{s.from + shift, s.to + shift}
 	}
 	n.ingress, n.passed = move(n.ingress), move(n.passed)
 	own := n.senderEntries(m)
 	n.all, n.user, n.items, n.section.to = m, own.entries, own.items, m.entries.to
 }
 
-// alike reports whether the message b can share the envelope of d, apart from an address in its
-// properties. Bare is where its annotations end, and varies says that they differ from those of d.
+// alike reports in ok whether the message b can share the envelope of d. It does not compare the address in the properties,
+// which the caller checks if it matters. The result bare is the offset at which the annotations of b end, and varies
+// reports whether they differ from the annotations of d.
 func (d *Delivery) alike(b []byte) (bare int, varies, ok bool) {
 	n := &d.notes
 	whole, _ := d.Content.Whole()
@@ -97,8 +106,8 @@ func (d *Delivery) alike(b []byte) (bare int, varies, ok bool) {
 	return m.entries.to, true, ok && beginsBare(b[m.entries.to:]) && n.sameRouterEntries(first, b, m, d.from.peer)
 }
 
-// sameRouterEntries reports whether notes.read would find in m, the annotations of b, exactly the
-// router annotations that it has found in first.
+// sameRouterEntries reports whether notes.read would find exactly the same router annotations in m, the annotation map of
+// the message b, as it has found in the message first. The peer p has sent both messages.
 func (n *notes) sameRouterEntries(first, b []byte, m annotationMap, p *Peer) bool {
 	own := n.senderEntries(m)
 	at, end := own.entries.from, own.entries.to
@@ -121,8 +130,8 @@ func (n *notes) sameRouterEntries(first, b []byte, m annotationMap, p *Peer) boo
 	return at == end
 }
 
-// addressIn borrows the address in the properties of a bare message; empty if there is none, or if
-// they cannot be read.
+// addressIn returns the "to" field of the properties of a bare message, as a slice of bare. The result is empty if the
+// field is absent or the properties cannot be read.
 func addressIn(bare []byte) []byte {
 	if sectionOf(bare) != messaging.SectionProperties || len(bare) < 4 || bare[3]&^0x10 != 0xc0 {
 		return nil
@@ -138,8 +147,8 @@ func addressIn(bare []byte) []byte {
 	return to
 }
 
-// samePrefix returns how many of n messages, from the one at on, go out on s with the prefix that
-// replaces skip bytes of the first.
+// samePrefix returns how many of the n messages that begin at index at can be written on s with the same prefix. The prefix
+// is the rewritten beginning of the message at that index (see Delivery.compose), and replaces its first skip bytes.
 func (d *Delivery) samePrefix(s *Sender, at, n, skip int) int {
 	if d.topics != nil {
 		return min(n, 1)
@@ -148,7 +157,7 @@ func (d *Delivery) samePrefix(s *Sender, at, n, skip int) int {
 		return n
 	}
 	messages := d.Content.Messages(at, n)
-	replaced := messages[0].Bytes()[:max(skip, d.notes.section.from+3)] // the descriptor shows whether there is a map
+	replaced := messages[0].Bytes()[:max(skip, d.notes.section.from+3)] // the descriptor shows whether the message has annotations
 	for i := 1; i < n; i++ {
 		if !bytes.HasPrefix(messages[i].Bytes(), replaced) {
 			return i

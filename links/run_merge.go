@@ -10,13 +10,18 @@ import (
 	"sluice/buffers"
 )
 
-// An anonymous link mixes messages for many addresses, so few join a run as they arrive. Once they are resolved, those
-// that go the same way are merged into runs. Such a run also has to remember what its messages differ in.
+// This file merges messages into runs (batches of similar small messages in one Delivery) after their addresses have been
+// resolved. An anonymous link interleaves messages for many addresses, so few of them can join a batch as they arrive.
+//
+// Unlike a batch that forms on arrival, a merged batch may have gaps in its delivery-ids, and its messages may have
+// different topics. It records both in pooled arrays, which it takes only when the ids or topics require it. The
+// delivery-ids of a batch always ascend. Merging happens under the lock of the sender's connection, before any address has
+// seen the messages.
 
-// idOffsets say how far the delivery-id of each message of a run is behind that of the first. They ascend.
+// idOffsets holds, for each message of a batch, its delivery-id minus that of the first message. The offsets ascend.
 type idOffsets [longestRun]uint16
 
-// topicList has the topic of each message of a run.
+// topicList holds the topic of each message of a batch.
 type topicList [longestRun]string
 
 var (
@@ -24,14 +29,16 @@ var (
 	topicListPool = sync.Pool{New: func() any { return new(topicList) }}
 )
 
-// Merge appends the single message e to the run d, although others may have arrived between them, and takes the
-// caller's reference to e. It returns false, and does neither, if they are not alike. It is called under the lock of
-// their connection, before they are forwarded.
+// Merge appends the single message e to the run (batch) d, even if other messages have arrived between them, and takes over
+// the caller's reference to e. If e cannot join d, Merge changes nothing and returns false. It is called under the lock of
+// the connection on which both arrived, before they are forwarded.
 func (d *Delivery) Merge(e *Delivery) bool {
 	if e.n > 1 || d.n == longestRun || !d.mergeable() || !e.mergeable() || !d.treatedLike(e) {
 		return false
 	}
-	if !d.idAt(d.n - 1).Less(e.id) { // branches of one message share its id, and ids decide the order of what comes back
+	// The ids must ascend, because they decide the order of messages that come back to an address. The branches of one
+	// message (its copies for other addresses) share its id, so they are not merged with each other.
+	if !d.idAt(d.n - 1).Less(e.id) {
 		return false
 	}
 	message, _ := e.Content.Whole()
@@ -42,27 +49,30 @@ func (d *Delivery) Merge(e *Delivery) bool {
 	d.addTopic(e.topic)
 	d.add(message, varies)
 	d.counted.Store(d.Content.Size())
-	e.Content.SetWhole(buffers.Slice{}) // d has the reference now
+	e.Content.SetWhole(buffers.Slice{}) // d has taken over the reference to the bytes
 	e.uncounted = true
 	e.Release()
 	return true
 }
 
-// mergeable reports whether the messages of d are small, and nobody else knows of them.
+// mergeable reports whether d may take part in a merge: its messages qualify for a batch, and d has not been forwarded,
+// split into shares or derived from another Delivery.
 func (d *Delivery) mergeable() bool {
 	independent := d.parent == nil && d.cutFrom == nil
 	return d.batchable() && d.address == nil && independent && d.reached == nil && d.Shares() == 0 && d.notes.mixed == nil
 }
 
-// treatedLike compares what the router has decided about two deliveries, except for their topics.
+// treatedLike reports whether d and e arrived on the same link at the same time, and are settled, routed and counted in the
+// same way. Their topics may differ.
 func (d *Delivery) treatedLike(e *Delivery) bool {
 	sameArrival := d.from == e.from && d.session == e.session && d.Arrived == e.Arrived && d.format == e.format
 	sameSettlement := d.presettled == e.presettled && d.returnsLeft == e.returnsLeft
-	sameWay := d.Provenance == e.Provenance && d.booking == e.booking && bytes.Equal(d.to, e.to)
-	return sameArrival && sameSettlement && sameWay
+	sameRoute := d.Provenance == e.Provenance && d.booking == e.booking && bytes.Equal(d.to, e.to)
+	return sameArrival && sameSettlement && sameRoute
 }
 
-// takeOverID has d stand for e in the session's table, as its next message. It returns false if that is not possible.
+// takeOverID replaces e with d in the session's table of unsettled deliveries, and records the delivery-id of e as that of
+// the next message of d. It returns false if a message of either is already settled, or if the ids are too far apart.
 func (d *Delivery) takeOverID(e *Delivery) bool {
 	offset := e.id.Sub(d.id)
 	if !d.allUnsettled() || !e.allUnsettled() || offset > math.MaxUint16 {
@@ -79,15 +89,16 @@ func (d *Delivery) takeOverID(e *Delivery) bool {
 	}
 	d.session.Assume(e.id, d)
 	d.owed++
-	e.Release() // the table's
+	e.Release() // the reference that the session's table held
 	return true
 }
 
+// allUnsettled reports whether all messages of d are still in the table of unsettled deliveries of the sender's session.
 func (d *Delivery) allUnsettled() bool {
 	return d.owed == d.n && deliveryState(d.state.Load()) == deliveryUnsettled
 }
 
-// idAt returns the incoming delivery-id of a message.
+// idAt returns the incoming delivery-id of the message at index at.
 func (d *Delivery) idAt(at int32) amqp.DeliveryNumber {
 	if d.ids != nil {
 		return d.id + amqp.DeliveryNumber(d.ids[min(at, d.n-1)])
@@ -95,7 +106,7 @@ func (d *Delivery) idAt(at int32) amqp.DeliveryNumber {
 	return d.id + amqp.DeliveryNumber(at)
 }
 
-// indexOf is the inverse of idAt.
+// indexOf returns the index of the message whose incoming delivery-id is id. It is the inverse of idAt.
 func (d *Delivery) indexOf(id amqp.DeliveryNumber) int32 {
 	if d.ids == nil {
 		return id.Sub(d.id)
@@ -104,7 +115,7 @@ func (d *Delivery) indexOf(id amqp.DeliveryNumber) int32 {
 	return int32(at)
 }
 
-// addTopic notes the topic of the next message.
+// addTopic records the topic of the message that is about to be appended to d.
 func (d *Delivery) addTopic(topic string) {
 	if d.topics == nil {
 		if topic == d.topic {
@@ -118,7 +129,7 @@ func (d *Delivery) addTopic(topic string) {
 	d.topics[d.n] = topic
 }
 
-// topicAt returns the topic of a message; "" unless this router has published it.
+// topicAt returns the topic of the message at index at. It is empty unless this router has published the message.
 func (d *Delivery) topicAt(at int32) string {
 	if d.topics != nil {
 		return d.topics[at]
@@ -126,7 +137,8 @@ func (d *Delivery) topicAt(at int32) string {
 	return d.topic
 }
 
-// copyTopics is for a branch of a run.
+// copyTopics gives r its own copy of the per-message topics of from. It is used when a batch is branched to another
+// address.
 func (r *run) copyTopics(from *run) {
 	if from.topics != nil {
 		r.topics, _ = topicListPool.Get().(*topicList)
@@ -134,6 +146,7 @@ func (r *run) copyTopics(from *run) {
 	}
 }
 
+// reset clears r and returns its arrays to their pools.
 func (r *run) reset() {
 	if r.ids != nil {
 		idOffsetsPool.Put(r.ids)

@@ -7,37 +7,43 @@ import (
 	"sluice/amqp/transport"
 )
 
-// A link to another router may carry many addresses and priorities. While its connection is
-// throttled, the queue is ordered by priority and then by start-time fair queueing, so that
-// addresses get equal shares of bytes. Messages of one address and priority keep their order, and no
-// priority starves.
+// This file orders the send queue of an outgoing link (Sender). A link to another router may carry messages of many
+// addresses and priorities. While its connection is throttled, the transport calls NextPriority before each write, which
+// sorts the queue by priority and then by start-time fair queueing, so that addresses get equal shares of the bytes.
+//
+// Messages of one address and priority keep their order. No priority starves, because the oldest message gets a turn after
+// maxPassed messages have overtaken lower priorities. The sorted queue, Sender.taken, and the fairQueue are guarded by the
+// lock of the link's connection.
 
-// A flowKey identifies the messages that must stay in order.
+// A flowKey identifies a flow in the sense of fair queueing: a sequence of messages that must stay in order.
 type flowKey struct {
 	address  Address
-	to       uint64 // hash of the final address, where address only leads to another router
+	to       uint64 // hash of the final address, if address only leads to another router; otherwise 0
 	priority uint8
 }
 
-// A fairQueue holds virtual times, which count bytes.
+// A fairQueue holds the virtual times of start-time fair queueing. Virtual time is measured in bytes.
 type fairQueue struct {
-	now    [10]int64 // by priority: the start time of the last message taken
-	finish map[flowKey]int64
-	passed int // messages in a row that left while one of lower priority waited
+	now    [10]int64         // for each priority, the latest start time of a message that has left the queue
+	finish map[flowKey]int64 // for each flow, the finish time of its last sorted message
+	passed int               // consecutive messages that have left while a message of lower priority waited
 }
 
 const (
-	// spareFlows is how many idle flows a fairQueue may remember.
+	// spareFlows is how many flows a fairQueue may remember beyond twice the length of the queue, before it is rebuilt.
 	spareFlows = 256
-	// maxPassed is how many messages may pass those of lower priority before the oldest has a turn.
+	// maxPassed is how many messages in a row may overtake messages of lower priority before the oldest message gets a
+	// turn.
 	maxPassed = 15
 )
 
 var flowSeed = maphash.MakeSeed()
 
-// creditPrefix ends the prefix of SendTo, but for a marker that varies from message to message.
+// creditPrefix is the fixed end of the prefix that SendTo puts before the address of a message for a named router. A marker
+// byte follows it, which varies from message to message.
 var creditPrefix = []byte("/$sluice.1/")
 
+// flow returns the flow that the messages of c belong to.
 func (c *Copy) flow() flowKey {
 	d := c.d
 	key := flowKey{address: c.home(), priority: d.Priority}
@@ -47,7 +53,7 @@ func (c *Copy) flow() flowKey {
 	return key
 }
 
-// hashTo is a hash of the message's final address.
+// hashTo returns a hash of the message's final address, without any routing prefix and marker byte.
 func (d *Delivery) hashTo() uint64 {
 	to := d.to
 	if _, rest, _ := bytes.Cut(to, creditPrefix); len(rest) > 0 {
@@ -56,19 +62,20 @@ func (d *Delivery) hashTo() uint64 {
 	return maphash.Bytes(flowSeed, to)
 }
 
-// NextPriority implements transport.Prioritized. A message that has begun inherits the priority of
-// the next one, which it blocks. The streams of an address share one turn.
+// NextPriority implements transport.Prioritized. On a link to a router, it also sorts the queue. A partly written message
+// inherits the priority of the next message if that is higher, because it blocks that message. The stream links (links for
+// streamed messages) of one egress queue (Outlet) form a group, which shares one turn.
 func (s *Sender) NextPriority() (priority int, group any) {
 	if s.gone || s.journal != nil {
 		return defaultPriority, nil
 	}
-	if s.next > len(s.taken)/2 { // a queue that never runs empty would grow forever
+	if s.next > len(s.taken)/2 { // otherwise a queue that never runs empty would grow forever
 		n := copy(s.taken, s.taken[s.next:])
 		clear(s.taken[n:])
 		s.taken, s.next = s.taken[:n], 0
 	}
 	s.take()
-	if s.peer.Router && !s.stream { // which has one pipeline
+	if s.peer.Router && !s.stream { // a stream link carries only one flow
 		s.sortQueue()
 	}
 	c := s.current
@@ -76,7 +83,7 @@ func (s *Sender) NextPriority() (priority int, group any) {
 		c = s.taken[s.next].c
 	}
 	switch {
-	case c == nil, c.d.own, s.owns.Load(): // at most a drain or an abort is due, or credit messages
+	case c == nil, c.d.own, s.owns.Load(): // only a drain or an abort can be due, or credit control messages are waiting
 		return transport.ControlPriority, nil
 	case s.stream:
 		group = c.outlet
@@ -84,7 +91,7 @@ func (s *Sender) NextPriority() (priority int, group any) {
 	return int(c.d.Priority), group
 }
 
-// sortQueue gives new messages their start times, and moves them to their places.
+// sortQueue assigns virtual start times to the newly queued messages, and inserts each at its position in the sorted queue.
 func (s *Sender) sortQueue() {
 	queue := s.taken[s.next:]
 	if len(queue) < 2 {
@@ -102,7 +109,9 @@ func (s *Sender) sortQueue() {
 		key := it.c.flow()
 		it.start = max(s.fair.now[key.priority], s.fair.finish[key], 1)
 		s.fair.finish[key] = it.start + int64(it.c.n)*it.c.d.Largest()
-		at := i // no binary search: the rest of a batch that had a turn by age may be at the front
+		// A binary search would be wrong: the rest of a batch that promoteOldest has moved may be at the front, out of
+		// order.
+		at := i
 		for at > 0 && it.precedes(&queue[at-1]) {
 			at--
 		}
@@ -114,12 +123,14 @@ func (s *Sender) sortQueue() {
 	}
 }
 
+// precedes reports whether it is to be sent before other.
 func (it *item) precedes(other *item) bool {
 	p, q := it.c.d.Priority, other.c.d.Priority
 	return p > q || p == q && it.start < other.start
 }
 
-// advance has the message that leaves next at the front of the queue.
+// advance is called before the first message of queue is taken. It moves the oldest message to the front if that is due for
+// a turn, and advances the virtual time to the start time of the message at the front.
 func (q *fairQueue) advance(queue []item) {
 	if queue[0].c.d.Priority <= queue[len(queue)-1].c.d.Priority {
 		q.passed = 0

@@ -6,13 +6,15 @@ import (
 	"sluice/amqp/transport"
 )
 
-// Links between routers do not see the credit and windows of the addresses that they carry, so the
-// addresses report them for transport.FlowStatus.
+// A link between routers carries many addresses, and cannot see the credit and windows that limit each of them. The
+// addresses therefore report their bottlenecks to the link, which shows them in transport.FlowStatus. The reports are only
+// diagnostic, and expire unless they are renewed.
 
-// noteLife is how long such a report holds. Addresses renew it every second.
+// bottleneckReportTTL is how long a report stays valid, in nanoseconds. Addresses renew their reports every second.
 const noteLife = int64(1500 * time.Millisecond)
 
-// NoteBottleneck reports what holds back the messages of an outlet that leads to a hop.
+// NoteBottleneck records that b limits the messages of this egress queue (Outlet), which must lead to a Hop (a next-hop
+// router). The report is stored atomically with the connection that the outlet uses.
 func (o *Outlet) NoteBottleneck(now int64, b transport.Bottleneck) {
 	if w := o.hop.way(o.nth); w != nil {
 		w.limit.Store(uint32(b))
@@ -20,7 +22,9 @@ func (o *Outlet) NoteBottleneck(now int64, b transport.Bottleneck) {
 	}
 }
 
-// NoteStarved reports that the window pool limits an address which the link feeds.
+// NoteStarved records that the window pool (the memory that pays for the growth of flow-control windows) limits an address
+// to which this incoming link sends. It does nothing unless by, the connection whose lock the caller holds, is the link's
+// own.
 func (r *Receiver) NoteStarved(by *transport.Conn) {
 	if by == r.Conn() {
 		r.tuningState().starvedUntil = by.Now + noteLife

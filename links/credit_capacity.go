@@ -7,60 +7,69 @@ import (
 	"sluice/buffers"
 )
 
-// Two windows size a sender's credit. One counts bytes until they have left the router, and starts
-// at LinkBytes. The other counts deliveries until their outcome, and starts at Capacity. A client's
-// credit is never taken back, so a sender that does not need more gets none.
+// This file sizes the credit of an incoming link (Receiver) to the bandwidth-delay product of its path. receiver_credit.go
+// grants the credit, within two windows that are tuned here:
+//
+//	byte window      counts bytes until they have left the router; starts at Budgets.LinkBytes
+//	delivery window  counts deliveries until their outcome; starts at Budgets.Capacity, and is the link's "capacity"
+//
+// Each is a buffers.Window, which grows with the amount that is passed on per round trip. Growth beyond a prepaid size is
+// charged to the window pool, a shared memory budget. A window grows only when the sender uses it, because credit that a
+// client has been granted is never taken back. All state is guarded by the lock of the link's connection, and all times are
+// in nanoseconds.
 
 const (
-	// batchTime is the least round trip that capacity is sized for: even a local sender gains from
-	// larger batches, up to MostCapacity.
+	// batchTime is the shortest round trip for which the capacity is sized. Even a local sender gains from larger batches,
+	// up to MostCapacity.
 	batchTime = int64(40 * time.Millisecond)
-	// Capacity passes MostCapacity only if credit takes at least longPath to come back.
+	// longPath is how long credit must take to come back before the capacity may exceed MostCapacity.
 	longPath = int64(10 * time.Millisecond)
-	// maxCapacity is its limit then.
+	// maxCapacity is the limit of the capacity on such a long path, in deliveries.
 	maxCapacity = 1 << 15
-	// After quietTime without an outcome, a link's measurements start again.
+	// quietTime is the time without an outcome after which a link's measurements start again.
 	quietTime = int64(2 * time.Second)
-	// pauseShare divides the delay of an outcome to give the pause before it that shows an empty path.
+	// An outcome that follows a pause of at least 1/pauseShare of its own delay shows that the path was empty, so that the
+	// delay includes no queueing.
 	pauseShare = 8
 )
 
-// tuning is the state of both windows. A link has none until a message arrives.
+// tuning is the state of both windows. It is allocated on first use, so a link without traffic has none.
 type tuning struct {
-	bytes  buffers.Window
-	taken  int64 // deliveries that bytes has seen
-	weight int64 // their estimated bytes, less what has been reported as passed on
-	fanOut bool  // the size estimate includes multicast copies
+	bytes  buffers.Window // the byte window
+	taken  int64          // deliveries that have been added to pendingBytes
+	weight int64          // their estimated bytes, minus the bytes already reported to the byte window as passed on
+	fanOut bool           // multicast copies need more memory than the message itself, and the size estimate includes them
 
-	copyBytes int64 // memory for the copies of a recent message, until their outcomes
+	copyBytes int64 // bytes that the multicast copies of a recent message need until their outcomes
 
-	deliveries buffers.Window // each counts as deliveryBytes
-	done       int64          // deliveries that it has seen
-	doneAt     int64          // when the last of them was
-	streak     int64          // how many since the link was quiet
+	deliveries buffers.Window // the delivery window, in which each delivery counts as deliveryBytes
+	done       int64          // completed deliveries that tuneCapacity has counted
+	doneAt     int64          // when done last increased
+	streak     int64          // deliveries completed since the link was last idle for quietTime
 
-	gathering *gathering // nil until a message has forked
+	gathering *gathering // the window for collecting large messages with several destinations; nil until needed
 
-	starvedUntil int64 // see NoteStarved
-	followers    int64 // deliveries that have taken the link's credit, and come on stream links (stream_pipeline.go)
+	starvedUntil int64 // when the last report of NoteStarved expires
+	followers    int64 // deliveries that used this link's credit but arrived on stream links (stream_pipeline.go)
 
-	// The time from arrival to outcome.
-	minDelay int64
+	// Two measurements of the delay from the arrival of a delivery to its outcome.
+	minDelay int64 // the minimum since the link was last idle; 0 if unknown
 	paused   pausedDelay
 }
 
-// A pausedDelay is that of the latest outcome after a pause. Unlike the minimum, it shows distant
-// receivers on a link that has near ones too.
+// A pausedDelay is the longest recent delay of an outcome that followed a pause, and the time until which it is valid.
+// Unlike the minimum delay, it reveals distant receivers on a link that also has nearby receivers.
 type pausedDelay struct{ delay, until int64 }
 
-// add takes the delay of an outcome, and the time since the one before.
+// add records the delay of an outcome, where pause is the time since the previous outcome. It ignores the sample if the
+// pause was too short, or if a longer delay is still valid.
 func (p *pausedDelay) add(now, delay, pause int64) {
 	if pause*pauseShare >= delay && delay > p.at(now) {
 		p.delay, p.until = delay, now+quietTime
 	}
 }
 
-// at returns the delay; 0 if it is out of date.
+// at returns the delay, or 0 if it has expired at the time now.
 func (p *pausedDelay) at(now int64) int64 {
 	if now >= p.until {
 		return 0
@@ -75,7 +84,7 @@ func (r *Receiver) tuningState() *tuning {
 	return r.tuning
 }
 
-// arrivals is the number of deliveries that the windows are tuned by.
+// arrivals returns the number of deliveries that have used the link's credit, including any that arrived on stream links.
 func (r *Receiver) arrivals() int64 {
 	if r.tuning == nil {
 		return int64(r.Counters.Deliveries)
@@ -83,7 +92,7 @@ func (r *Receiver) arrivals() int64 {
 	return int64(r.Counters.Deliveries) + r.tuning.followers
 }
 
-// timeOutcome measures the outcome of a delivery that arrived at that time.
+// timeOutcome records the delay of a delivery that is being settled now, and that arrived at the given time.
 func (r *Receiver) timeOutcome(arrived int64) {
 	t, now := r.tuningState(), r.Conn().Now
 	delay, pause := min(max(now-arrived, 1), quietTime), now-t.doneAt
@@ -93,7 +102,8 @@ func (r *Receiver) timeOutcome(arrived int64) {
 	t.paused.add(now, delay, pause)
 }
 
-// tune tells the windows what has been passed on since the last call.
+// tune reports to the windows how many deliveries and bytes have been passed on since the last call, and updates the link's
+// capacity (r.most) and the growth of its byte window (r.growth).
 func (r *Receiver) tune() {
 	if r.arrivals() == 0 || r.gone {
 		return
@@ -101,7 +111,7 @@ func (r *Receiver) tune() {
 	t, c := r.tuningState(), r.Conn()
 	if t.gathering != nil {
 		if r.gatheredExcess() > 0 {
-			r.wants.Store(true) // to hear when they leave
+			r.wants.Store(true) // be notified when the collected bytes leave, to release them in the pool
 		}
 		t.gathering.window.Hold(r.gatheredExcess())
 	}
@@ -115,14 +125,18 @@ func (r *Receiver) tune() {
 	}
 }
 
+// tuneCapacity updates the delivery window, and sets the link's capacity from it. Completed deliveries do not count towards
+// growth while the link's undelivered bytes show that the receivers are falling behind.
 func (r *Receiver) tuneCapacity(t *tuning, c *transport.Conn) {
 	base, prepaid := int64(r.budgets.Capacity), int64(max(r.budgets.Capacity, r.budgets.MostCapacity))
 	open := r.open.Load() + r.newOpen
-	if r.transit { // its credit returns on arrival, and each address has a window of its own
+	// On a link that carries many addresses from another router, credit is renewed when a message arrives, and each address
+	// has a window of its own.
+	if r.transit {
 		open, prepaid = 0, maxCapacity
 	}
 	if t.deliveries.Hold(r.pooled(open)); open > prepaid {
-		r.wants.Store(true) // to hear when they leave
+		r.wants.Store(true) // be notified when the deliveries complete, to release them in the pool
 	}
 	if n := r.arrivals() - open - t.done; n > 0 {
 		if c.Now-t.doneAt >= quietTime {
@@ -141,7 +155,9 @@ func (r *Receiver) tuneCapacity(t *tuning, c *transport.Conn) {
 	r.most = t.deliveries.Size(c.Now, base*deliveryBytes) / deliveryBytes
 }
 
-// cycle returns how long a credit takes to come back, and how far the capacity may grow for that.
+// creditCycle returns how long a credit takes to come back, and the limit in deliveries up to which the capacity may grow.
+// An rtt of 0 keeps the window at its minimum. The argument base is the initial capacity, local is the limit for short
+// paths, and linkBytes is the link's byte budget.
 func (t *tuning) cycle(c *transport.Conn, base, local, linkBytes int64) (rtt, limit int64) {
 	rtt = c.RTT() + t.minDelay
 	near := rtt < buffers.LongRTT
@@ -153,15 +169,18 @@ func (t *tuning) cycle(c *transport.Conn, base, local, linkBytes int64) (rtt, li
 	case t.paused.at(c.Now) != 0:
 		rtt = c.RTT() + t.paused.delay
 	}
-	if t.fanOut && near && rtt < batchTime { // the copies make the batches large, and more messages would only wait
+	// Multicast copies already make the batches large, so more messages would only wait.
+	if t.fanOut && near && rtt < batchTime {
 		local = max(base, min(local, linkBytes/t.copyBytes))
 	}
 	return max(rtt, batchTime), local
 }
 
+// tuneBytes updates the byte window, and sets r.growth from it. It estimates the bytes that have been passed on as the
+// number of arrivals times the typical message size, minus the bytes that are still in the router.
 func (r *Receiver) tuneBytes(t *tuning, c *transport.Conn) {
 	taken, waiting, bounds := r.arrivals(), r.bytes.Load()+r.newBytes, r.Session().LinkBounds(r.budgets.LinkBytes)
-	if t.fanOut { // copies last until the outcome, and no session window bounds them
+	if t.fanOut { // multicast copies use memory until the outcome, and no session window bounds them
 		taken, waiting, bounds = taken-r.open.Load()-r.newOpen, 0, buffers.WindowBounds{Min: bounds.Min, Pool: bounds.Pool}
 	}
 	t.weight += (taken - t.taken) * r.size.bytes
@@ -173,7 +192,7 @@ func (r *Receiver) tuneBytes(t *tuning, c *transport.Conn) {
 	r.growth = t.bytes.Size(c.Now, bounds.Min) - bounds.Min
 }
 
-// endTuning returns the link's growth to the pool.
+// endTuning closes the windows of a link that has ended, which returns their memory to the window pool.
 func (r *Receiver) endTuning() {
 	if t := r.tuning; t != nil {
 		t.bytes.Close()

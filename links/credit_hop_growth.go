@@ -7,15 +7,22 @@ import (
 	"sluice/buffers"
 )
 
-// batchBytes is what may be without an outcome at a next hop before growth, for a multicast address and for
-// unsettled messages up an uplink. It leaves room for receivers that settle in batches.
+// This file grows the window of an egress queue (Outlet) that leads to a Hop (a next-hop router), so that a path with a
+// long round-trip time (RTT) stays full. Such an outlet limits both the messages without an outcome (Outlet.window) and
+// their bytes (Outlet.account, a byte budget with a high and a low watermark). Both limits grow with the bytes that get an
+// outcome per round trip. The window pool, a shared memory budget, pays for the growth.
+//
+// Outcomes update the state under the lock of the outgoing connection, and the address updates it under its own lock, so
+// the state is atomic or guarded by hopGrowth.mu. All times are in nanoseconds.
+
+// batchBytes is how many bytes may be without an outcome at a next hop before any growth, for a multicast address and for
+// unsettled messages on an uplink. It leaves room for receivers that settle in batches.
 const batchBytes = 8 << 20
 
-// hopGrowth widens the limits of an outlet whose next hop grants no credit per address: multicast,
-// receivers at Qpid Dispatch, and the anonymous link of an uplink. It follows the bytes that get an outcome
-// per round trip.
+// hopGrowth widens the limits of an outlet whose next hop grants no credit per address. That applies to multicast, to
+// receivers at Qpid Dispatch, and to the anonymous link of an uplink.
 type hopGrowth struct {
-	// extra is the growth in bytes. It is credited to the outlet's account, which raises both marks.
+	// extra is the growth in bytes. It is credited to the outlet's account, which in effect raises both watermarks.
 	extra atomic.Int64
 	// batches says that the window is at least batchBytes. It changes under the lock of the address.
 	batches atomic.Bool
@@ -23,13 +30,14 @@ type hopGrowth struct {
 	mu     mutex[hopGrowth] // guards the fields below, and changes of extra
 	window buffers.Window
 
-	// See farthest.
-	doneAt     int64 // when the last outcome came
-	newestSent int64 // when the newest message with an outcome was sent
-	paused     pausedDelay
+	// The state of farthestRTT.
+	doneAt     int64       // when the last outcome arrived
+	newestSent int64       // when the newest message with an outcome was sent
+	paused     pausedDelay // the RTT of the most distant receivers
 }
 
-// RTT is the minimum round-trip time to the next router in nanoseconds; 0 if it is unknown.
+// RTT returns the minimum round-trip time to the next router in nanoseconds, or 0 if it is unknown. If there are several
+// connections, it returns that of the slowest.
 func (h *Hop) RTT() (rtt int64) {
 	for _, w := range h.Ways() {
 		rtt = max(rtt, w.Conn.RTT())
@@ -37,19 +45,22 @@ func (h *Hop) RTT() (rtt int64) {
 	return rtt
 }
 
-// tuned tells whether the outlet leads to a hop without a fixed window.
+// tuned reports whether the outlet leads to a next hop that has no fixed window.
 func (o *Outlet) tuned() bool { return o.hop != nil && o.hop.budgets.Capacity == 0 }
 
-// toInterior tells whether the outlet leads up the anonymous link of an edge router.
+// toInterior reports whether the outlet is tuned and leads from an edge router to its interior router, over the anonymous
+// link of the uplink.
 func (o *Outlet) toInterior() bool { return o.tuned() && o.hop.side != nil }
 
-// InTransit tells whether a multicast copy of d is exempt from the window: it neither waits for it nor
-// counts in it. The message counts in the window of the first sluice interior router until its outcome.
-// If it waited for a second one, the routers of a ring would fill their windows and wait for each other.
+// InTransit reports whether a multicast copy of d is exempt from the outlet's window, so that it neither waits for the
+// window nor counts in it. That is the case if d comes from another interior sluice router: the message counts in the
+// window of the first such router until its outcome. If it also waited for a second window, the routers of a ring could
+// fill their windows and wait for each other.
 func (o *Outlet) InTransit(d *Delivery) bool {
 	return o.tuned() && d.from.peer.Sluice && !d.reentered && d.Origin != 0
 }
 
+// extra returns by how many bytes the outlet's limits have grown.
 func (o *Outlet) extra() int64 {
 	if g := o.growth.Load(); g != nil {
 		return g.extra.Load()
@@ -57,6 +68,7 @@ func (o *Outlet) extra() int64 {
 	return 0
 }
 
+// growthState returns the outlet's hopGrowth, and allocates it on first use.
 func (o *Outlet) growthState() *hopGrowth {
 	if o.growth.Load() == nil {
 		o.growth.CompareAndSwap(nil, new(hopGrowth))
@@ -64,9 +76,9 @@ func (o *Outlet) growthState() *hopGrowth {
 	return o.growth.Load()
 }
 
-// allowBatches widens the window for an unsettled message that goes to the interior router. That router
-// does not say whether the message waits there, or has reached a receiver that settles in batches. It is
-// called under the lock of the address, which looks for room by itself.
+// allowBatches widens the window to batchBytes if c is an unsettled, non-multicast delivery to the interior router. That
+// router does not report whether the message still waits there, or has reached a receiver that settles in batches.
+// allowBatches is called under the lock of the address, and does not notify the address, which checks for room itself.
 func (o *Outlet) allowBatches(c *Copy) {
 	if c.multi || c.d.Presettled() || !o.toInterior() {
 		return
@@ -79,11 +91,12 @@ func (o *Outlet) allowBatches(c *Copy) {
 	}
 }
 
-// maxWindow is the most messages that may be without an outcome.
+// maxWindow returns the maximum number of messages that may be without an outcome, including growth.
 func (o *Outlet) maxWindow() int32 { return hopWindow + int32(o.extra()/deliveryBytes) }
 
-// grow counts a copy that the receiver has settled. The round trip is the shortest time to an outcome
-// since the outlet was last empty, so a queue at a slow receiver does not lengthen it.
+// grow counts an outgoing delivery that the receiver has settled towards the growth of the window. The RTT is taken as the
+// shortest time to an outcome since the outlet was last empty, so a queue at a slow receiver does not lengthen it. Below
+// buffers.LongRTT, the window does not grow. The caller holds the lock of by.
 func (o *Outlet) grow(c *Copy, by *transport.Conn) {
 	rtt, took := o.minRTT.Load(), max(by.Now-c.sentAt, 1)
 	if rtt == 0 || took < rtt {
@@ -102,16 +115,20 @@ func (o *Outlet) grow(c *Copy, by *transport.Conn) {
 	g, base := o.growthState(), o.account.budget.High
 	n := int64(c.n) * deliveryBytes
 	g.mu.Lock()
-	// A message counts as at least its share of the initial window, so the count grows too.
+	// Each message counts as at least its share of the initial byte limit, so that the limit in messages grows for small
+	// messages too.
 	g.window.Pass(by.Now, rtt, max(c.encoded+n, int64(c.n)*base/hopWindow), buffers.WindowBounds{Min: base, Pool: o.memory})
 	more := g.update(o, by.Now)
 	g.mu.Unlock()
 	o.account.uncharge(more, by)
 }
 
-// farthest returns the round trip of the most distant receivers, for an outlet that carries many addresses.
-// Only a message that others have overtaken counts, since a receiver that stalls causes a pause too. Once
-// the window has grown there are no pauses, so the measurement stands while outcomes take that long.
+// farthestRTT records the outcome of a message that was sent at sentAt, and returns the RTT of the most distant receivers,
+// or 0 if it is unknown. It is for an outlet that carries many addresses.
+//
+// A sample must follow a pause in the outcomes, and newer messages must have overtaken it, because a receiver that stalls
+// also causes a pause. Once the window has grown there are no more pauses, so the measurement stays valid as long as
+// outcomes keep taking about that long.
 func (g *hopGrowth) farthest(now, sentAt int64) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -127,7 +144,8 @@ func (g *hopGrowth) farthest(now, sentAt int64) int64 {
 	return rtt
 }
 
-// update follows the window, and returns by how much it has grown. It is called under g.mu.
+// update sets g.extra from the current size of the window. It charges a decrease to the outlet's account itself, and
+// returns an increase in bytes, which the caller must credit to the account. It is called under g.mu.
 func (g *hopGrowth) update(o *Outlet, now int64) (more int64) {
 	base := o.account.budget.High
 	extra := g.window.Size(now, base) - base
@@ -143,14 +161,14 @@ func (g *hopGrowth) update(o *Outlet, now int64) (more int64) {
 	return max(more, 0)
 }
 
-// fitWindow sets the window in messages. It bounds the bytes of multicast copies too, which ignore the
-// marks of the account.
+// fitWindow sets the outlet's window in messages. It takes the average size of multicast copies into account, because they
+// ignore the watermarks of the account, so that only this window bounds their bytes.
 func (o *Outlet) fitWindow() {
 	fit := (batchBytes + o.extra()) / int64(max(o.copySize.Load(), 1))
 	o.window.Store(int32(min(int64(o.maxWindow()), fit)))
 }
 
-// sizeCopy adds a multicast copy on a shared link to their average size.
+// recordCopySize adds d, which is multicast over a link that addresses share, to the moving average of the copy size.
 func (o *Outlet) sizeCopy(d *Delivery) {
 	old := o.copySize.Load()
 	if step := (int32(min(d.Largest(), streamAbove)) - old) / 16; step != 0 {
@@ -159,8 +177,8 @@ func (o *Outlet) sizeCopy(d *Delivery) {
 	}
 }
 
-// ExpireGrowth shrinks an idle window, and keeps the pool charged for a stalled one. It is called every
-// second, under the lock of the address.
+// ExpireGrowth shrinks a window that has become idle, and keeps the window pool charged for the bytes that are still
+// outstanding in a stalled window. It is called every second, under the lock of the address.
 func (o *Outlet) ExpireGrowth(now int64) {
 	g := o.growth.Load()
 	if g == nil {
@@ -184,13 +202,14 @@ func (o *Outlet) ExpireGrowth(now int64) {
 	g.window.Hold(o.Outgoing() - free)
 }
 
-// Idle tells whether the outlet has no messages, and no grown window that has to expire. It is called
-// under the lock of the address.
+// Idle reports whether the outlet has no messages, and no grown window that has yet to expire. It is called under the lock
+// of the address.
 func (o *Outlet) Idle() bool {
 	unsettled := o.Load() > 0 || o.concluded.Load() > 0
 	return !unsettled && o.Outgoing() <= 0 && o.extra() == 0
 }
 
+// closeGrowth returns the outlet's growth to the window pool.
 func (o *Outlet) closeGrowth() {
 	if g := o.growth.Load(); g != nil {
 		g.mu.Lock()

@@ -1,15 +1,15 @@
 package links
 
-// A SizeEstimate follows the typical size of a link's messages, which decides how much credit a
-// top-up brings. The zero value has seen no message.
+// A SizeEstimate tracks the typical size of a link's messages, which decides how much credit fits into the link's byte
+// budget. The zero value has seen no message. It is not safe for concurrent use.
 type SizeEstimate struct {
-	// Eager makes a single large message count. Otherwise it takes two in a row.
+	// Eager lets a single large message raise the estimate. Otherwise that takes two large messages in a row.
 	Eager bool
 
-	bytes, last int64
+	bytes, last int64 // the estimate, and the size of the last message, in bytes
 }
 
-// Add counts a message of n bytes. The estimate grows at once and shrinks by eighths.
+// Add counts a message of n bytes. The estimate rises at once, and falls by an eighth of the difference per message.
 func (e *SizeEstimate) Add(n int64) {
 	sample := n
 	if !e.Eager {
@@ -19,5 +19,5 @@ func (e *SizeEstimate) Add(n int64) {
 	e.bytes = max(sample, e.bytes-(e.bytes-sample+7)/8, 1)
 }
 
-// Bytes is the estimate; 0 before the first message.
+// Bytes returns the estimate, or 0 before the first message.
 func (e *SizeEstimate) Bytes() int64 { return e.bytes }

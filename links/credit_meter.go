@@ -11,78 +11,92 @@ import (
 	"sluice/buffers"
 )
 
-// A Meter derives the credit of an incoming link from what the receivers of its address ask for.
+// This file grants the credit of a metered link. An ordinary incoming link (Receiver) gets credit up to its capacity. A
+// metered link, which comes from the other end of an edge connection or from a broker, gets credit according to the demand
+// of the receivers of its address. Messages for which there is no demand then stay at the peer, where other consumers can
+// take them.
+//
+// Whenever its credit may have to change, the link describes its state in an Offer, and the address's Meter answers with a
+// Window. grantMetered applies the Window within the link's own limits for bytes and unsettled deliveries. All state here
+// is guarded by the lock of the link's connection.
+
+// A Meter derives the credit of an incoming link from the demand of the receivers of its address.
 type Meter interface {
-	// Window is called under the lock of the link's connection.
+	// Window returns the credit that the link should have. It is called under the lock of the link's connection.
 	Window(Offer) Window
 }
 
 // A Window is the credit that a metered link should have.
 type Window struct {
+	// Credit is the desired value of Offer.Credit, in messages.
 	Credit int
 	// Exact makes Credit a limit. Otherwise it is a minimum, and the link grants as it would to a client.
 	Exact bool
-	// Reclaim has the link get back all credit first.
+	// Reclaim makes the link take back or drain all its credit before it grants more.
 	Reclaim bool
 	// Drain asks the peer to use the credit now, or give it up.
 	Drain bool
-	// Yield asks the interior router to give the active role to a standby, if there is one.
+	// Yield asks the interior router to pass the role of the single active receiver to a standby, if there is one.
 	Yield bool
 }
 
-// An Offer is the state of a metered link.
+// An Offer is the state of a metered link, as its Meter sees it.
 type Offer struct {
-	Credit    int   // granted, and not yet forwarded
+	Credit    int   // unused credit, plus messages that have arrived and have not been forwarded yet
 	Available int   // messages that wait at the peer; 0 while the link cannot grant
-	Priority  uint8 // the highest of those
+	Priority  uint8 // the highest priority of the messages that wait at the peer
 	Shared    bool  // the peer has other destinations, and takes messages back
-	Stored    bool  // see Report
-	Repeats   bool  // likewise; assumed until the first report
+	Stored    bool  // the waiting messages are still at a broker, and should not be prefetched
+	Repeats   bool  // the peer resends after a connection loss; assumed of a MeshCredit peer until its first Report
 	Paused    bool  // the link cannot grant now
-	Drained   bool  // the peer has given up its credit since the last offer, and all before that has been forwarded
-	Role      Role  // that the peer has given this end
-	RTT       int64 // nanoseconds; 0 if unknown
-	Stopping  bool  // the peer shuts down, and another receiver may be active once the link has ended
+	Drained   bool  // the peer has completed a drain, and all messages before it have been forwarded; set once per drain
+	Role      Role  // the role that the peer has given this end, at an address with a single active receiver
+	RTT       int64 // the round-trip time of the link in nanoseconds; 0 if unknown
+	Stopping  bool  // the peer is shutting down, and another receiver may be active once the link has ended
 }
 
 const (
 	// probeInterval is how often a metered link measures its round-trip time, by a flow with echo.
 	probeInterval = int64(250 * time.Millisecond)
-	// spareCredit is what a router may keep beyond twice its window before its limit is lowered.
+	// spareCredit is how much credit a router with other destinations may keep beyond twice its window, before its credit
+	// is reduced.
 	spareCredit = 16
-	// burstCredit is what a distant router without other destinations gets beyond its window.
+	// burstCredit is the extra credit, beyond its window, for a distant router that has no other destinations.
 	burstCredit = 256
 )
 
-// metered is the part of a Receiver that has a Meter.
+// metered is the additional state of a Receiver that has a Meter. A "limit" is the delivery-count at which the link's
+// credit ends.
 type metered struct {
 	Meter
-	report peerReport // the peer's last
-	rtt    int64      // smoothed
+	report peerReport // the peer's last report
+	rtt    int64      // the smoothed round-trip time in nanoseconds; 0 if unknown
 
-	granted  amqp.SequenceNo // the limit in the last flow
+	granted  amqp.SequenceNo // the limit in the last flow sent
 	probe    amqp.SequenceNo // the limit in the flow that asked for an echo
-	probedAt int64
-	probing  bool
-	drained  bool // see Offer
-	bursts   bool // flows include burstCredit
-	yields   bool // the next flow has propYield
+	probedAt int64           // when that flow was sent, by clock.Now
+	probing  bool            // the echo has yet to arrive
+	drained  bool            // the peer has completed a drain, which no Offer has reported yet
+	bursts   bool            // outgoing flows include burstCredit
+	yields   bool            // the next flow carries propYield
 
-	deferAll bool                    // one of deferred is unsettled, and its settlement must not overtake it
-	deferred []transport.Disposition // until a drain has been answered
+	// Outcomes that are held back until the peer has answered a drain (broker_drain.go).
+	deferAll bool // deferred has an unsettled outcome, which its settlement must not overtake
+	deferred []transport.Disposition
 }
 
-// SetMeter has m decide the link's credit. It is called from Forwarder.Join.
+// SetMeter makes m decide the link's credit. It is called from Forwarder.Join.
 func (r *Receiver) SetMeter(m Meter) {
 	r.metered = &metered{Meter: m, granted: r.credit.Limit}
 	r.metered.report.Report = Report{Until: r.credit.Limit, Repeats: r.peer.MeshCredit}
 	if !r.ep.Asked() {
-		r.metered.rtt = clock.Now() - r.boundAt // of the attach
+		r.metered.rtt = clock.Now() - r.boundAt // the attach exchange gives the first sample
 	}
 }
 
-// burstCredit is what a flow grants beyond the receivers' credit. The peer does not pass it on to
-// other routers or to brokers. A drain has none, or it would use up more than the peer's address knows of.
+// burstCredit returns the credit that the next flow grants beyond the demand of the receivers. The peer does not pass this
+// credit on to other routers or to brokers. A drain includes none, because it would use up more credit than the peer's
+// address knows of.
 func (r *Receiver) burstCredit() int64 {
 	if r.metered != nil && r.metered.bursts && !r.draining && r.stop == mayGoOn && r.credit.Left() > 0 {
 		return burstCredit
@@ -90,7 +104,9 @@ func (r *Receiver) burstCredit() int64 {
 	return 0
 }
 
-// sending has a flow that raises the limit ask for an echo from time to time, and adds a pending yield.
+// sending completes an outgoing flow. It adds a pending yield request. If the flow raises the limit, it also asks for an
+// echo to measure the round-trip time, at most once per probeInterval. Lowering the limit below that of the probe cancels
+// the measurement.
 func (m *metered) sending(f *frames.Flow) {
 	if m.yields {
 		m.yields = false
@@ -105,7 +121,8 @@ func (m *metered) sending(f *frames.Flow) {
 	m.granted = limit
 }
 
-// received reads the peer's report. The first flow that knows the probe's limit is the echo.
+// received stores the peer's report from an incoming flow. The first flow whose limit has reached that of the probe counts
+// as the echo, and gives a sample of the round-trip time.
 func (m *metered) received(f *frames.Flow) {
 	m.report = decodeReport(f)
 	if !m.probing || (f.DeliveryCount + amqp.SequenceNo(f.LinkCredit)).Less(m.probe) {
@@ -119,13 +136,13 @@ func (m *metered) received(f *frames.Flow) {
 	}
 }
 
-// grantMetered brings the credit to what the Meter says, within the link's byte budget. It returns why the peer
-// has to wait, if it does.
+// grantMetered asks the Meter for a Window, and raises, reduces or drains the link's credit to match it, within the link's
+// byte budget. If the peer is left without usable credit, it returns the reason.
 func (r *Receiver) grantMetered() WaitReason {
 	m := r.metered
 	r.writeDeferred()
-	defer r.writeDeferred() // if the drain is called off
-	r.wants.Store(true)     // before the counters are read
+	defer r.writeDeferred() // in case the drain is cancelled below
+	r.wants.Store(true)     // set before the counters are read, so that no later decrease is missed
 	reason := r.meteredPause()
 	paused := reason != ""
 	arriving := Messages(r.batch)
@@ -167,16 +184,16 @@ func (r *Receiver) grantMetered() WaitReason {
 	case w.Reclaim && left > 0:
 		r.reclaim()
 		if r.revocable() {
-			r.post(r.Conn(), postCredit) // no answer will come, after which the link would grant
+			r.post(r.Conn(), postCredit) // the peer does not answer a reduction, so schedule the next grant here
 		}
-	case r.drainPending(): // until the peer has answered
+	case r.drainPending(): // change nothing until the peer has answered
 	case w.Drain && max(window, left) > 0 && !paused && !m.drained:
 		r.raise(max(window-left, 0))
 		r.setDraining(true)
 	case window > left && 4*(window-left) >= left && !paused:
 		r.setDraining(false)
 		r.raise(window - left)
-	case !w.Exact || !r.peer.Router || r.peer.Dispatch != nil:
+	case !w.Exact || !r.peer.Router || r.peer.Dispatch != nil: // only an exact window is enforced, and only on a sluice router
 	case left > 0 && r.forward.GateFor(r) == GateClosed:
 		r.reduce(0)
 	case left > 2*r.fit(limit)+1, offer.Shared && left > 2*int64(w.Credit)+spareCredit:
@@ -185,7 +202,8 @@ func (r *Receiver) grantMetered() WaitReason {
 	return r.meteredWait(cmp.Or(reason, bound))
 }
 
-// meteredPause says why a metered link cannot grant now, whatever receivers ask for.
+// meteredPause returns the reason why a metered link cannot grant now, regardless of demand. It is empty if the link can
+// grant.
 func (r *Receiver) meteredPause() WaitReason {
 	if r.stop != mayGoOn {
 		return waitStopped
@@ -197,7 +215,9 @@ func (r *Receiver) meteredPause() WaitReason {
 	return reason
 }
 
-// meteredWait returns the bound that has left the peer without credit, unless the gate explains the lack of demand.
+// meteredWait returns the reason why the peer has to wait, which is empty if the peer has usable credit. If the gate of the
+// address (its decision whether senders get credit) gives a reason, that takes precedence over bound, the limit that
+// grantMetered has run into.
 func (r *Receiver) meteredWait(bound WaitReason) WaitReason {
 	hasCredit := r.credit.Left() > 0
 	if hasCredit && !r.draining && r.peer.Dispatch == nil { // Qpid Dispatch keeps its credit at a closed gate

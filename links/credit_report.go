@@ -9,27 +9,35 @@ import (
 	"sluice/amqp/transport"
 )
 
-// A Report is what a router says of an address to the other end of an edge connection, in the flow
-// frames of the link for that address.
+// This file defines the backlog report that sluice routers exchange on an edge connection. On each link that carries one
+// address, the sending router describes its waiting messages in the flow frames. The receiving router uses the report to
+// decide the link's credit (credit_meter.go), and marks in its own flows how much of that credit is burst credit, for which
+// no receiver has asked. Only peers with Peer.MeshCredit take part.
+//
+// Sender.mu guards the report of an outgoing link, because the address sets it without the lock of the link's connection.
+
+// A Report describes the backlog of an address to the other end of an edge connection. It travels in the flow frames of the
+// link for that address.
 type Report struct {
-	// Until is the delivery-count that the link would reach if it sent all that waits. It
-	// travels as the field available.
+	// Until is the delivery-count that the link would reach if it sent all waiting messages. It is encoded in the flow's
+	// available field, relative to the current delivery-count.
 	Until amqp.SequenceNo
-	// Priority is the highest among those messages.
+	// Priority is the highest priority of the waiting messages.
 	Priority uint8
-	// Shared says that the address has other destinations, which could take them instead.
+	// Shared says that the address has other destinations, which could take the messages instead.
 	Shared bool
-	// Stored says that the messages are still at a broker, so that none should be asked for ahead.
+	// Stored says that the messages are still at a broker, so the peer should not prefetch them.
 	Stored bool
-	// Repeats says that the router sends its messages again if the connection breaks, so that they should wait there.
+	// Repeats says that the reporting router sends its messages again if the connection breaks, so they should wait at that
+	// router.
 	Repeats bool
 }
 
-// A peerReport is one that has been received.
+// A peerReport is a Report that has been received, with the other properties of its flow.
 type peerReport struct {
 	Report
-	role     Role // of the receiving end
-	stopping bool // see Offer
+	role     Role // the role of this end, at an address with a single active receiver
+	stopping bool // the peer is shutting down
 }
 
 // Keys in the properties of a flow.
@@ -41,6 +49,7 @@ const (
 	propBurst    = "sluice.burst"    // uint, from the receiving end
 )
 
+// encode writes p to f, replacing any properties that f has.
 func (p *Report) encode(f *frames.Flow) {
 	f.HasAvailable, f.Available = true, uint32(max(p.Until.Sub(f.DeliveryCount), 0))
 	b, mark := encoding.BeginMap(make([]byte, 0, 80))
@@ -55,12 +64,14 @@ func (p *Report) encode(f *frames.Flow) {
 	f.Properties = encoding.EndMap(b, mark, items)
 }
 
+// encodeBurst marks n of the credit in f as burst credit, replacing any properties that f has.
 func encodeBurst(f *frames.Flow, n uint32) {
 	b, mark := encoding.BeginMap(make([]byte, 0, 32))
 	b = encoding.AppendUint(encoding.AppendSymbol(b, propBurst), n)
 	f.Properties = encoding.EndMap(b, mark, 2)
 }
 
+// decodeBurst returns the part of the link-credit in f that is burst credit.
 func decodeBurst(f *frames.Flow) int32 {
 	if len(f.Properties) == 0 {
 		return 0
@@ -69,7 +80,8 @@ func decodeBurst(f *frames.Flow) int32 {
 	return int32(min(burst, f.LinkCredit, 1<<20))
 }
 
-// BurstCredit is the part of the link's credit that no receiver has given. Destination.Grant leaves it out.
+// BurstCredit returns the part of the link's credit that the next router has granted beyond the demand of its receivers.
+// The limit that is passed to Destination.Grant excludes it.
 func (s *Sender) BurstCredit() int32 { return s.burst.Load() }
 
 func decodeReport(f *frames.Flow) peerReport {
@@ -77,7 +89,8 @@ func decodeReport(f *frames.Flow) peerReport {
 	return p
 }
 
-// decodeProperties reads a flow. It skips unknown properties, and stops at a malformed one.
+// decodeProperties reads the report and the burst credit from a flow. It skips unknown properties, and stops at a malformed
+// property.
 func decodeProperties(f *frames.Flow) (p peerReport, burst uint32) {
 	p.Until = f.DeliveryCount + amqp.SequenceNo(min(f.Available, 1<<20))
 	d := encoding.NewDecoder(f.Properties)
@@ -111,32 +124,37 @@ func decodeProperties(f *frames.Flow) (p peerReport, burst uint32) {
 	return p, burst
 }
 
+// reportsOn reports whether a link to or from p carries Reports. That requires an edge connection with MeshCredit, and a
+// link for one mobile address (whose key begins with "M").
 func (p *Peer) reportsOn(link *Info) bool {
 	return p.MeshCredit && p.Side != nil && strings.HasPrefix(link.Key, "M")
 }
 
-// Reports tells whether the link carries one address over an edge connection with mesh credit.
+// Reports reports whether the link carries one address over an edge connection with mesh credit, so that its flows include
+// a Report.
 func (s *Sender) Reports() bool { return s.reports }
 
-// Report has p sent to the peer. It may be called under the lock of any address.
+// Report stores p and schedules a flow that sends it to the peer. It may be called under the lock of any address. The
+// caller holds the lock of by, which may be nil.
 func (s *Sender) Report(p Report, by *transport.Conn) {
 	s.mu.Lock()
 	s.report = p
 	s.mu.Unlock()
-	if s.conn != nil { // else it goes out when the link is attached
+	if s.conn != nil { // otherwise the report is sent when the link is attached
 		s.post(by, postReport)
 	}
 }
 
-// Reported is the last Report.
+// Reported returns the value that was last passed to Report.
 func (s *Sender) Reported() Report {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.report
 }
 
-// chargeStream takes the link's credit for n messages that have begun on a stream link of the same
-// connection. The peer learns of it from the delivery-count.
+// chargeStream consumes the credit of s for n messages of its address that have been started on a stream link (a separate
+// link for streamed messages) of the same connection. The peer learns of this from the delivery-count in the next flow. It
+// is called under the lock of the connection.
 func (s *Sender) chargeStream(n int32) {
 	if !s.gone {
 		s.credit.DeliveryCount += amqp.SequenceNo(n)

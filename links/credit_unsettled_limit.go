@@ -1,14 +1,18 @@
 package links
 
-// A receiver that acknowledges in batches needs more messages before it settles any. So once all messages of a
-// link have left the router, they no longer count against its capacity: receivers have taken them within their own
-// credit. They count against the unsettled limit instead, and as memory of the sender's connection.
+// This file defines the unsettled limit of an incoming link (Receiver). Normally the link gets no credit while its
+// unsettled deliveries fill its capacity (r.most). But a receiver that acknowledges in batches may need more messages than
+// that before it settles any. So once all messages of the link have left the router, they do not count against its
+// capacity, since receivers have taken them within their own credit. They count against the unsettled limit instead, and as
+// memory of the sender's connection.
+//
+// Both functions are called under the lock of the link's connection.
 
-// unsettledBytes is the memory that the router may need to track the unsettled deliveries of one link.
+// unsettledBytes is the memory that the router may use to track the unsettled deliveries of one link.
 const unsettledBytes = maxCapacity * deliveryBytes
 
-// unsettledLimit is how many deliveries of the link may be without an outcome. A capacity that is configured is
-// that limit too.
+// unsettledLimit returns how many deliveries of the link may be without an outcome. If the capacity is fixed by the
+// configuration, it is also the unsettled limit.
 func (r *Receiver) unsettledLimit() int64 {
 	if r.budgets.MostCapacity == 0 {
 		return r.most
@@ -20,7 +24,7 @@ func (r *Receiver) unsettledLimit() int64 {
 	return max(r.most, unsettledBytes/each)
 }
 
-// reachedUnsettledLimit returns that limit if it alone keeps the peer from sending; otherwise 0.
+// reachedUnsettledLimit returns the unsettled limit if that alone keeps the peer from sending, and otherwise 0.
 func (r *Receiver) reachedUnsettledLimit() int64 {
 	if r.transit || r.credit.Left() > 0 || r.bytes.Load() > 0 {
 		return 0

@@ -12,51 +12,65 @@ import (
 	"sluice/amqp/transport"
 )
 
-// Backpressure for memory between sluice routers.
+// This file is the sending side of memory backpressure between sluice routers.
 //
-// A router reads all that another one sends, since that includes the outcomes that free its memory. So it tells
-// the other in flow frames how much may come (memory_offer.go), and the other applies that when it binds messages. The rest
-// waits at its address, where it costs the senders their credit. An outlet with nothing under way may always take
-// one message, so routers never wait for each other.
+// A router must read everything that another router sends, because that includes the outcomes that free its memory. It
+// therefore announces memory limits in its flow frames (memory_offer.go), and the sending router applies them when it binds
+// messages to an egress queue (Outlet). Messages beyond the limits wait at their address, which in turn withholds credit
+// from their senders. An outlet with no messages in flight may always take one message, so routers never wait for each
+// other.
+//
+// Messages in transit, which this router only relays between two others, do not wait for these limits. Instead, the limits
+// are passed on to the router that they come from.
+//
+// An allowance is shared by all outlets that use the connection, and is atomic. Outlet.outcomes and Outlet.weight are
+// guarded by the lock of the address.
 
-// propMemory is the flow property with the memoryLimits, as a list of two ulongs.
+// propMemory is the flow property that carries the memoryLimits. Its value is a binary that holds an encoded list of two
+// ulongs.
 const propMemory = "sluice.memory"
 
-// memoryLimits are what a router allows a neighbour, in bytes. Zero is no limit.
+// memoryLimits are the limits that a router sets for a neighbouring router, in bytes. Zero means no limit.
 type memoryLimits struct {
-	queue   int64 // bound to the connection and not begun: that will arrive whatever is said later
-	address int64 // without an outcome, for one address; set only while the router is short of memory
+	// queue limits the messages that are queued for the connection and not yet started. They will arrive even if the limits
+	// are lowered later.
+	queue int64
+	// address limits the messages of one address that have no outcome. It is set only while the router is short of memory.
+	address int64
 }
 
-// An allowance is the memoryLimits that a neighbour has set for this router.
+// An allowance holds the memoryLimits that a neighbour has set for this router, and how much of the queue limit is in use.
 type allowance struct {
-	queue, address atomic.Int64
+	queue, address atomic.Int64 // the limits, as in memoryLimits
 	queued         atomic.Int64 // bytes that count towards queue
-	feeders        feeders      // the neighbours whose messages go there in transit
+	feeders        feeders      // the offers to other neighbours whose messages are relayed to this neighbour
 }
 
 const (
 	// weightUnit is the granularity of Copy.weight, in bytes.
 	weightUnit = 256
-	// streamWeight is about what the next router holds of a stream that it cannot pass on.
+	// streamWeight is roughly how many bytes the next router buffers of a streamed message that it cannot forward.
 	streamWeight = 1 << 20
-	// queueShare divides what the other outlets leave of the queue limit to give the part of one. There is
-	// always some left, so those that have queued the most wait first.
+	// An outlet may queue 1/queueShare of the unused part of the queue limit. That always leaves some for other outlets,
+	// and the outlets that have queued the most are the first to wait.
 	queueShare = 4
-	// maxQueue applies whatever the neighbour has set, since a router behind it may have less memory, and says so only
-	// when messages come. A longer queue would carry no more.
+	// maxQueue caps the queue limit, in bytes, whatever the neighbour has set. A router behind the neighbour may have less
+	// memory, and its limit is passed on only once messages flow. A longer queue would not raise the throughput.
 	maxQueue = 8 << 20
-	// minQueue is what each outlet may have queued, however much the others have.
+	// minQueue is how many bytes each outlet may queue, however much the other outlets have queued.
 	minQueue = 64 << 10
-	// earnedBytes is what an address may have without an outcome under a limit of minLimit, if half as many messages have had
-	// one within earningTime and two round trips. So those that flow keep their rate, and those that queue get no more.
+	// An address whose messages keep getting outcomes may exceed the address limit. It may have twice as many messages
+	// outstanding as have had an outcome within earningTime plus two round trips, up to earnedBytes (or less under a limit
+	// below minLimit). So addresses that flow keep their rate, while addresses whose messages only queue get nothing extra.
 	earnedBytes = 128 << 10
 	earningTime = int64(20 * time.Millisecond)
-	// runMessageBytes is what the messages that are bound together count as in advance. Large ones are bound one at a time.
+	// runMessageBytes is the size that is assumed for each message when the free bytes are converted to a number of
+	// messages that may be bound together. Large messages are bound one at a time.
 	runMessageBytes = 2 << 10
 )
 
-// hearLimits takes the limits from a flow, if it has any.
+// hearLimits stores the memory limits of an incoming flow, if it has any, and wakes the addresses that wait for this
+// neighbour.
 func (s *Sender) hearLimits(f *frames.Flow) {
 	value, found := encoding.Lookup(f.Properties, propMemory)
 	if !found {
@@ -70,13 +84,14 @@ func (s *Sender) hearLimits(f *frames.Flow) {
 	}
 }
 
+// encode adds l to the properties of f.
 func (l memoryLimits) encode(f *frames.Flow) {
 	b, mark := encoding.BeginList(nil)
 	b = encoding.AppendUlong(encoding.AppendUlong(b, uint64(l.queue)), uint64(l.address))
 	addFlowProperty(f, propMemory, encoding.EndList(b, mark, 2))
 }
 
-// decodeLimits reads the property. What is malformed or too large is no limit.
+// decodeLimits reads the value of propMemory. A value that is malformed, or noLimitFrom or more, means no limit.
 func decodeLimits(value *encoding.Decoder) (l memoryLimits) {
 	encoded, _ := value.Binary()
 	d := encoding.NewDecoder(encoded)
@@ -93,13 +108,15 @@ func decodeLimits(value *encoding.Decoder) (l memoryLimits) {
 	return l
 }
 
+// set stores new limits, and triggers a revision of the offers that depend on them.
 func (a *allowance) set(l memoryLimits, by *transport.Conn) {
 	a.queue.Store(l.queue)
 	a.address.Store(l.address)
 	a.feeders.notify(by)
 }
 
-// allowance is that of the router that the outlet leads to; nil if that is no sluice router.
+// allowance returns the allowance of the router that the outlet leads to. It returns nil if the peer is not a sluice
+// router, or if the outlet's next hop has no connection or is only for messages in transit.
 func (o *Outlet) allowance() *allowance {
 	if o.link != nil {
 		return o.link.peer.allowance
@@ -110,13 +127,14 @@ func (o *Outlet) allowance() *allowance {
 	return nil
 }
 
-// Throttled reports whether the next router is short of memory for this one.
+// Throttled reports whether the next router has set a limit per address, which it does when memory is short.
 func (o *Outlet) Throttled() bool {
 	a := o.allowance()
 	return a != nil && a.address.Load() != 0
 }
 
-// allowed is how many more messages the next router has memory for. It is called under the lock of the address.
+// allowed returns how many more messages the outlet may take within the next router's limits. The result may be negative.
+// It is called under the lock of the address.
 func (o *Outlet) allowed() int32 {
 	a := o.allowance()
 	if a == nil {
@@ -137,14 +155,15 @@ func (o *Outlet) allowed() int32 {
 	return int32(min(n, max(limit/size, earned, 1)-o.outstanding()))
 }
 
-// An outcomeRate counts the outcomes of an outlet in periods, while it is throttled.
+// An outcomeRate counts the outcomes of a throttled outlet per period. It is guarded by the lock of the address.
 type outcomeRate struct {
-	since int64  // when the period began
-	mark  uint32 // Outlet.Done then
-	last  uint32 // outcomes in the period before
+	since int64  // when the current period began, by clock.Now
+	mark  uint32 // the value of Outlet.Done at that time
+	last  uint32 // outcomes in the previous period, scaled to the nominal length of a period
 }
 
-// recent returns the number of outcomes in about one period.
+// recent returns the number of outcomes in the current or the previous period, whichever is greater. It begins a new period
+// if one is due. The argument done is the current value of Outlet.Done.
 func (r *outcomeRate) recent(done uint32, now, period int64) int64 {
 	if elapsed := now - r.since; elapsed >= period {
 		*r = outcomeRate{now, done, uint32(int64(done-r.mark) * period / elapsed)}
@@ -152,7 +171,7 @@ func (r *outcomeRate) recent(done uint32, now, period int64) int64 {
 	return int64(max(r.last, done-r.mark))
 }
 
-// outstanding is the number of messages without an outcome, but for those in transit.
+// outstanding returns the number of the outlet's messages that have no outcome, excluding messages in transit.
 func (o *Outlet) outstanding() int64 {
 	if o.hop != nil {
 		return int64(o.pending.Load() + o.reserved)
@@ -163,28 +182,32 @@ func (o *Outlet) outstanding() int64 {
 	return int64(o.Load())
 }
 
-// countOutstanding adds n to edgeLoad, unless c is a stream that was relayed before it had its order. Two such
-// streams could otherwise each hold the allowance that the other needs for its first round.
+// countOutstanding adds n to edgeLoad, the count of outstanding messages of an outlet on an edge connection. It leaves out
+// a streamed message that was relayed before the routers had agreed on its order (stream_order.go). Two such messages could
+// otherwise each hold the allowance that the other needs for the first round of that agreement.
 func (o *Outlet) countOutstanding(c *Copy, n int32) {
 	if o.streamHop != nil && !c.transit {
 		o.edgeLoad.Add(n)
 	}
 }
 
-// awaitAllowance has the address told of whatever may allow more.
+// awaitAllowance arranges for the address to be notified of any event that may raise the result of allowed: an outcome, an
+// empty queue, or new limits.
 func (o *Outlet) awaitAllowance() {
 	o.rationed.Store(true)
 	o.nextHop().await(o)
 }
 
-// tellAllowance follows an outcome, which may allow more.
+// tellAllowance is called after an outcome. It notifies the address if that is waiting for the allowance.
 func (o *Outlet) tellAllowance(by *transport.Conn) {
 	if o.rationed.Load() && o.rationed.Swap(false) {
 		o.tellRoom(by)
 	}
 }
 
-// weigh counts a copy that is bound to a sluice router.
+// weigh charges a newly bound outgoing delivery to the allowance of the next router, if that is a sluice router. It also
+// updates the outlet's estimate of the message size. For a message in transit, it instead makes the limits apply to the
+// neighbour that sent the message. It is called under the lock of the address.
 func (o *Outlet) weigh(c *Copy) {
 	a := c.to.peer.allowance
 	if a == nil {
@@ -209,12 +232,14 @@ func (o *Outlet) weigh(c *Copy) {
 	}
 }
 
+// queuedBytes returns the bytes that c counts towards the queue limit.
 func (c *Copy) queuedBytes() int64 { return int64(c.n) * int64(c.weight) * weightUnit }
 
-// inTransit reports whether the copy was bound without regard to any window.
+// inTransit reports whether the copy is only relayed by this router, and was therefore bound without regard to any window.
 func (c *Copy) inTransit() bool { return c.transit || c.outlet.hop != nil && c.outlet.hop.transit }
 
-// unweigh undoes weigh when the copy is begun, or leaves its queue unsent. It reports whether the address waits for that.
+// unweigh undoes weigh when the transfer of the copy starts, or when the copy leaves its queue unsent. It reports whether
+// this has emptied the outlet's queue while the address waits for the allowance, so that the address has to be notified.
 func (c *Copy) unweigh() (awaited bool) {
 	if c.weight == 0 {
 		return false

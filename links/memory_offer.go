@@ -10,37 +10,48 @@ import (
 	"sluice/buffers"
 )
 
-// An offer is the memoryLimits that this router sets for a neighbour (memory_allowance.go). They follow the Holder of the
-// connection. Messages in transit wait for nothing here, so the limits of the routers that they go on to apply too.
-// It is guarded by the lock of the connection, but for what is atomic.
-type offer struct {
-	limits memoryLimits
-	due    bool // the next flow carries them
+// This file is the receiving side of memory backpressure between sluice routers. It computes the memoryLimits that this
+// router announces to a neighbouring router in flow frames: a limit on the bytes that the neighbour queues for the
+// connection, and a limit on the bytes without an outcome per address. The neighbour stores them as an allowance, and
+// applies them (memory_allowance.go).
+//
+// The limits follow the memory quota (buffers.Holder) of the connection. Messages in transit, which this router only
+// relays, cannot be made to wait here. So the limits of the routers to which they are relayed, the onward limits, are
+// included too.
 
-	link   atomic.Pointer[Receiver] // a shared link, which hears when onward limits change
-	onward atomic.Pointer[[]*feed]
+// An offer holds the memoryLimits that this router sets for one neighbour. Its fields are guarded by the lock of the
+// connection, unless they are atomic.
+type offer struct {
+	limits memoryLimits // the limits last chosen
+	due    bool         // the next flow must carry the limits
+
+	link   atomic.Pointer[Receiver] // the incoming link that is notified when onward limits change; nil if there is none
+	onward atomic.Pointer[[]*feed]  // where the neighbour's messages are relayed to; copied on write
 }
 
-// A feed is the transit traffic from one neighbour to another.
+// A feed records that messages of one neighbour are relayed to another neighbour.
 type feed struct {
-	to   *allowance
-	last atomic.Int64 // when a message arrived
+	to   *allowance   // the limits of the neighbour that receives the messages
+	last atomic.Int64 // when the last such message arrived, by clock.Now
 }
 
 const (
-	// noLimitFrom is the number of bytes from which a limit is not worth counting for.
+	// noLimitFrom is the size in bytes from which a limit is not worth enforcing, and counts as no limit.
 	noLimitFrom = 1 << 30
-	// addressShare divides the available memory to give the limit for one address. Each that stalls leaves less for the next.
+	// The limit for one address is 1/addressShare of the available memory, so each address that stalls leaves a lower limit
+	// for the next.
 	addressShare = 64
-	// minLimit is the lowest limit in bytes.
+	// minLimit is the lowest ordinary limit, in bytes.
 	minLimit = 8 << 10
-	// overrunLimit replaces it for a neighbour that has used up nearly all spare memory even so, since its addresses have earned much.
+	// overrunLimit is the address limit for a neighbour that has nevertheless used up nearly all spare memory, because its
+	// addresses were allowed to exceed their limits (see earnedBytes).
 	overrunLimit = 1 << 10
-	// feedIdle is the time without messages after which onward limits cease to apply.
+	// feedIdle is the time without messages after which a feed ends, unless the onward router limits addresses.
 	feedIdle = int64(10 * time.Second)
 )
 
-// reviseOffer tells the peer of new limits, if they differ enough.
+// reviseOffer recomputes the limits for the peer of the incoming link r, and schedules a flow if they have changed enough.
+// It is called under the lock of the connection.
 func (r *Receiver) reviseOffer() {
 	o := r.peer.offer
 	if o == nil || r.gone || r.ep == nil {
@@ -58,13 +69,14 @@ func (r *Receiver) reviseOffer() {
 	}
 }
 
-// carriesMany reports whether the link brings another router's whole messages for any address.
+// carriesMany reports whether r is a shared link from another router, which carries complete messages for any address.
 func (r *Receiver) carriesMany() bool { return r.transit && r.forward.Gathers() }
 
-// differs reports whether a change of a limit is worth a flow.
+// differsEnough reports whether a limit has changed enough to be worth a flow: the lower value is less than three quarters
+// of the higher.
 func differs(a, b int64) bool { return 4*min(a, b) < 3*max(a, b) }
 
-// encode adds the limits to f if they are due. O may be nil.
+// encode adds the limits to f if they are due. The offer may be nil.
 func (o *offer) encode(f *frames.Flow) {
 	if o != nil && o.due {
 		o.due = false
@@ -72,7 +84,7 @@ func (o *offer) encode(f *frames.Flow) {
 	}
 }
 
-// ownLimits are what this router has memory for.
+// ownLimits returns the limits that follow from this router's own memory, for the connection whose memory quota is h.
 func ownLimits(h *buffers.Holder) (l memoryLimits) {
 	share := h.Pool().Share()
 	throttled := h.Throttle()
@@ -88,7 +100,7 @@ func ownLimits(h *buffers.Holder) (l memoryLimits) {
 	return l
 }
 
-// within returns the stricter of each limit.
+// stricter returns the stricter value of each limit in l and other.
 func (l memoryLimits) within(other memoryLimits) memoryLimits {
 	stricter := func(a, b int64) int64 {
 		if a == 0 || b != 0 && b < a {
@@ -99,7 +111,8 @@ func (l memoryLimits) within(other memoryLimits) memoryLimits {
 	return memoryLimits{stricter(l.queue, other.queue), stricter(l.address, other.address)}
 }
 
-// onwardLimits are those of the routers that the peer's messages go on to. It forgets those that get none any more.
+// onwardLimits returns the strictest limits of the routers to which the peer's messages are relayed. It ends the feeds to
+// routers that set no limits, and the feeds that have been idle for feedIdle unless their router limits addresses.
 func (o *offer) onwardLimits(now int64) (l memoryLimits) {
 	for _, f := range o.feedList() {
 		next := f.to.passedOn()
@@ -112,8 +125,9 @@ func (o *offer) onwardLimits(now int64) (l memoryLimits) {
 	return l
 }
 
-// passedOn is what the limits mean for the routers before this one. They are half as wide again at each hop, so that
-// a limit which has gone round a ring does not keep itself in force.
+// upstreamLimits returns the limits that a implies for the routers whose messages are relayed to its neighbour. If the
+// queue limit is exceeded, they include an address limit. The limits widen by half at each hop, so that a limit which has
+// travelled round a ring of routers does not keep itself in force.
 func (a *allowance) passedOn() memoryLimits {
 	l := memoryLimits{a.queue.Load(), a.address.Load()}
 	if l.queue != 0 && a.queued.Load() > l.queue {
@@ -136,8 +150,8 @@ func (o *offer) feedList() []*feed {
 	return nil
 }
 
-// feeds notes that a message of the peer, which has arrived at this time, goes on to the router that has set a. It may
-// be called under any lock, and for nil.
+// recordFeed records that a message from the peer, which arrived at the time at, is relayed to the router that has set a.
+// It may be called under any lock, and on a nil offer.
 func (o *offer) feeds(a *allowance, at int64) {
 	if o == nil || o.link.Load() == nil {
 		return
@@ -152,18 +166,19 @@ func (o *offer) feeds(a *allowance, at int64) {
 	f.last.Store(at)
 	update(&o.onward, func(list []*feed) []*feed { return append(list, f) })
 	update(&a.feeders.list, func(list []*offer) []*offer { return append(list, o) })
-	if o.link.Load() == nil { // leave may have missed it
+	if o.link.Load() == nil { // a concurrent call of leave may have missed the new feed
 		o.endFeed(f)
 	}
 	o.notify(nil)
 }
 
+// endFeed removes f from the offer, and the offer from the feeders of the onward router.
 func (o *offer) endFeed(f *feed) {
 	update(&o.onward, func(list []*feed) []*feed { return without(list, f) })
 	update(&f.to.feeders.list, func(list []*offer) []*offer { return without(list, o) })
 }
 
-// leave is called when r has gone. O may be nil.
+// leave is called when the incoming link r has ended. If r is the offer's link, all feeds end. The offer may be nil.
 func (o *offer) leave(r *Receiver) {
 	if o != nil && o.link.CompareAndSwap(r, nil) {
 		for _, f := range o.feedList() {
@@ -172,14 +187,14 @@ func (o *offer) leave(r *Receiver) {
 	}
 }
 
-// notify has the offer revised.
+// notify schedules a call of reviseOffer on the offer's connection. The caller holds the lock of by, which may be nil.
 func (o *offer) notify(by *transport.Conn) {
 	if r := o.link.Load(); r != nil {
 		r.post(by, postCredit)
 	}
 }
 
-// feeders are the offers that depend on an allowance.
+// feeders lists the offers that depend on an allowance, and must be revised when it changes. The list is copied on write.
 type feeders struct{ list atomic.Pointer[[]*offer] }
 
 func (f *feeders) notify(by *transport.Conn) {
@@ -190,7 +205,8 @@ func (f *feeders) notify(by *transport.Conn) {
 	}
 }
 
-// update replaces a list that others read without a lock by what change makes of a copy.
+// update atomically replaces the list in p with the result of applying change to a copy of it, so that readers need no
+// lock. It may call change several times.
 func update[T any](p *atomic.Pointer[[]T], change func([]T) []T) {
 	for {
 		var list []T

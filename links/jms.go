@@ -8,17 +8,20 @@ import (
 	"sluice/amqp/transport"
 )
 
-// IsQpidJMS reports whether the peer is that library, for what it does beyond the AMQP JMS mapping.
+// This file recognizes the conventions of the AMQP JMS mapping by which a client states the kind of a destination: terminus
+// capabilities, and an annotation in each message. It keeps no state.
+
+// IsQpidJMS reports whether the peer is the Qpid JMS client, some of whose behaviour goes beyond the AMQP JMS mapping.
 func IsQpidJMS(c *transport.Conn) bool { return c.Quirks().QpidJMS }
 
-// The terminus capabilities of the AMQP JMS mapping. A client makes a temporary destination with a dynamic target, and only
-// its connection may receive from that.
+// The terminus capabilities of the AMQP JMS mapping. A client creates a temporary destination with a dynamic target, and
+// only that client's connection may receive from it.
 const (
 	capQueue          = "queue"
 	capTemporaryQueue = "temporary-queue"
-	// CapTopic is that of a topic.
+	// CapTopic is the capability of a topic.
 	CapTopic = "topic"
-	// CapTemporaryTopic is that of a temporary one.
+	// CapTemporaryTopic is the capability of a temporary topic.
 	CapTemporaryTopic = "temporary-topic"
 )
 
@@ -30,11 +33,12 @@ func IsTemporary(c amqp.Symbol) bool { return c == capTemporaryQueue || c == Cap
 // keyJMSDestination is the message annotation in which JMS clients say what kind of destination "to" is.
 const keyJMSDestination = "x-opt-jms-dest"
 
-// jmsDestinations are the terminus capabilities for the values of that annotation.
+// jmsDestinations maps the values of keyJMSDestination to terminus capabilities.
 var jmsDestinations = [...]string{capQueue, CapTopic, capTemporaryQueue, CapTemporaryTopic}
 
-// JMSDestination returns the capability that a JMS client would give the target of a link for the message; empty if the
-// message does not say. Mixed reports that the messages of a run disagree. It is called before d is forwarded.
+// JMSDestination returns the capability that a JMS client would put in the target of a link for this message. It is empty
+// if the message has no valid x-opt-jms-dest annotation. If d is a run (a batch of messages) whose messages disagree, the
+// capability is empty and mixed is true. It is called before d is forwarded.
 func (d *Delivery) JMSDestination() (capability string, mixed bool) {
 	section := d.notes.section
 	if d.format != 0 {
@@ -61,7 +65,7 @@ func (d *Delivery) JMSDestination() (capability string, mixed bool) {
 	return capability, false
 }
 
-// JMSDestinationIn is JMSDestination for a section of message annotations, which may be empty.
+// JMSDestinationIn is like Delivery.JMSDestination, for an encoded message-annotations section, which may be empty.
 func JMSDestinationIn(section []byte) string {
 	m, ok := annotationsAt(section, 0)
 	if !ok {
@@ -70,7 +74,8 @@ func JMSDestinationIn(section []byte) string {
 	return jmsDestinationIn(section, m)
 }
 
-// jmsDestinationIn looks for the annotation among the entries m of the message b.
+// jmsDestinationIn returns the capability for the value of keyJMSDestination in m, the annotation map of the message b. The
+// result is empty if the annotation is missing or invalid.
 func jmsDestinationIn(b []byte, m annotationMap) string {
 	at, end := m.entries.from, m.entries.to
 	if m.items == 0 || !bytes.Contains(b[at:end], []byte(keyJMSDestination)) {
@@ -95,7 +100,7 @@ func jmsDestinationIn(b []byte, m annotationMap) string {
 	return ""
 }
 
-// isSymbol reports whether b is the encoding of this symbol.
+// isSymbol reports whether b is an AMQP encoding of the symbol name.
 func isSymbol(b []byte, name string) bool {
 	const sym8, sym32 = 0xa3, 0xb3
 	return len(b) == 2+len(name) && b[0] == sym8 && string(b[2:]) == name ||

@@ -2,24 +2,27 @@ package links
 
 import "sluice/amqp/messaging"
 
-// A JMS subscriber settles a message only when its application takes it, and a persistent publisher waits for the
-// outcome. So the sender hears accepted as soon as the message has been sent, as on a link that sends settled. The
-// transfer stays unsettled, so that the subscription can count what the subscriber leaves behind. The same goes for
-// the consumer of a temporary destination.
+// A JMS subscriber settles a message only when its application takes it, while a publisher of persistent messages waits for
+// each outcome. So that the publisher does not wait for the subscriber's application, the router sends it accepted as soon
+// as the message has been sent, as it does for a link that sends settled. The outgoing transfer stays unsettled, so that
+// the subscription can count the messages that the subscriber leaves unprocessed. The same applies to the consumer of a
+// temporary destination.
 
-// maxAcceptedEarly bounds the messages that a subscriber has not settled, whatever credit it gives. The senders of
-// further ones wait for its outcome, and their own limits apply.
+// maxAcceptedEarly bounds the unsettled messages of a subscriber that are accepted early, however much credit it gives. The
+// senders of further messages wait for the subscriber's outcome, so their own limits slow them down.
 const maxAcceptedEarly = 1 << 13
 
-// AcceptWhenSent has senders not wait for the receiver's outcomes. It is called before the link is attached.
+// AcceptWhenSent makes the outgoing link accept each message as soon as it has been sent, so that senders do not wait for
+// the receiver's outcomes. It is called before the link is attached.
 func (s *Sender) AcceptWhenSent() { s.acceptsSent = true }
 
-// acceptEarly is for a single message that has been sent unsettled.
+// acceptEarly sends accepted to the sender of c, a single message that has just been sent unsettled, if the sender waits
+// for an outcome and maxAcceptedEarly allows it. It is called under the lock of the outgoing link's connection.
 func (c *Copy) acceptEarly() {
 	s := c.to
 	switch {
 	case c.told != 0, c.d.presettled != 0:
-	case !c.awaitsOutcome(): // after a rollback
+	case !c.awaitsOutcome(): // the message is being sent again after a rollback
 		c.accepted = true
 	case s.awaitedOutcomes() <= maxAcceptedEarly:
 		c.resolveInPlace(&messaging.Accepted)

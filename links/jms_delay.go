@@ -7,15 +7,19 @@ import (
 	"sluice/amqp/encoding"
 )
 
-// The message annotations that ask a broker to deliver later, in milliseconds.
+// This file detects messages that ask for delayed delivery, as a JMS producer with a delivery delay sends them. It only
+// reads their annotations, and delays nothing itself.
+
+// The message annotations that ask a broker to deliver a message later: at a Unix time or after a delay, both in
+// milliseconds.
 const (
 	keyDeliveryPrefix = "x-opt-delivery-"
 	keyDeliveryTime   = keyDeliveryPrefix + "time"
 	keyDeliveryDelay  = keyDeliveryPrefix + "delay"
 )
 
-// Scheduled reports whether the message, or any of a run, must not be delivered yet. It is called before d is
-// forwarded.
+// Scheduled reports whether the message, or any message of a run (a batch), asks for a delay or for a delivery time in the
+// future. It is called before d is forwarded.
 func (d *Delivery) Scheduled() bool {
 	section := d.notes.section
 	if d.format != 0 {
@@ -33,7 +37,7 @@ func (d *Delivery) Scheduled() bool {
 	return false
 }
 
-// ScheduledIn is Scheduled for a section of message annotations, which may be empty.
+// ScheduledIn is like Delivery.Scheduled, for an encoded message-annotations section, which may be empty.
 func ScheduledIn(section []byte) bool {
 	if !bytes.Contains(section, []byte(keyDeliveryPrefix)) {
 		return false
@@ -46,7 +50,7 @@ func ScheduledIn(section []byte) bool {
 	return millisIn(entries, keyDeliveryDelay) > 0 || millisIn(entries, keyDeliveryTime) > time.Now().UnixMilli()
 }
 
-// millisIn returns an integer or timestamp of an encoded map; 0 if there is none.
+// millisIn returns the integer or timestamp under key in the encoded map entries, or 0 if there is none.
 func millisIn(entries []byte, key string) int64 {
 	dec, _ := encoding.Lookup(entries, key)
 	v, _ := dec.Any()

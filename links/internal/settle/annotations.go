@@ -8,26 +8,31 @@ import (
 	"sluice/amqp/messaging"
 )
 
-// Routers tell each other more than the standard outcomes can, in these message-annotations of modified.
+// Routers need to report more to each other than the standard outcomes can express. They send a modified outcome, and put
+// the details into its message-annotations field. This file defines the keys, and adds, finds and removes such entries. No
+// function changes its argument. The keys are removed from the outcomes of clients (WithoutKeys), so a client cannot forge
+// them.
+
+// The annotation keys, grouped by the type of their value.
 const (
-	// With the value true.
-	KeyReleased  = "x-opt-sluice.released"  // a receiver has released the message
-	KeyReturned  = "x-opt-sluice.returned"  // a receiver that had it was lost, and no other one takes it
-	KeyEdgeOnly  = "x-opt-sluice.edge-only" // see EdgeOnly
-	KeyGone      = "x-opt-sluice.gone"      // see Gone
-	keyUnmatched = "x-opt-sluice.unmatched" // see Unmatched
+	// The value is true.
+	KeyReleased  = "x-opt-sluice.released"
+	KeyReturned  = "x-opt-sluice.returned"  // the router returns the message, for example because the receiver that had it was lost
+	KeyEdgeOnly  = "x-opt-sluice.edge-only" // the only receivers are at the edge router that sent the message (EdgeOnly)
+	KeyGone      = "x-opt-sluice.gone"      // the reply address has ended permanently (Gone)
+	keyUnmatched = "x-opt-sluice.unmatched" // no receiver's filter has selected the message (Unmatched)
 
-	// With a ulong. Older routers do not get them.
-	keyWorkers    = "x-opt-sluice.workers"    // identifies the workers that have refused the message
-	keyCrashes    = "x-opt-sluice.crashes"    // how many have died with it
-	keyDeliveries = "x-opt-sluice.deliveries" // how often workers have seen it
-	keyFailures   = "x-opt-sluice.failures"   // rounds that it has failed in; only beside KeyReturned
-	keyRefuser    = "x-opt-sluice.refuser"    // see Partial; likewise
+	// The value is a ulong. These keys are not sent to older routers.
+	keyWorkers    = "x-opt-sluice.workers"    // identifies the workers (receivers) that have refused the message
+	keyCrashes    = "x-opt-sluice.crashes"    // how many workers were lost while they had the message
+	keyDeliveries = "x-opt-sluice.deliveries" // how often workers have seen the message
+	keyFailures   = "x-opt-sluice.failures"   // retry rounds in which the message has failed; only with KeyReturned
+	keyRefuser    = "x-opt-sluice.refuser"    // Partial.Refuser; only with KeyReturned
 
-	// With a binary.
-	KeyLost    = "x-opt-sluice.lost"    // see WrapLost
-	KeyRetired = "x-opt-sluice.retired" // see Retired
-	keyMissed  = "x-opt-sluice.missed"  // see Partial; only beside KeyReturned
+	// The value is a binary.
+	KeyLost    = "x-opt-sluice.lost"    // the encoded outcome of a lost streamed message (WrapLost)
+	KeyRetired = "x-opt-sluice.retired" // the ticket of a broker's transaction (Retired)
+	keyMissed  = "x-opt-sluice.missed"  // Partial.Missed; only with KeyReturned
 )
 
 var outcomeKeys = [...]string{
@@ -35,7 +40,8 @@ var outcomeKeys = [...]string{
 	keyRefuser, keyMissed,
 }
 
-// Modified returns a modified outcome in which key is true.
+// Modified returns a modified outcome whose only annotation is key, with the value true. The argument failed sets
+// delivery-failed.
 func Modified(failed bool, key string) messaging.DeliveryState {
 	b, mark := encoding.BeginMap(nil)
 	b = encoding.AppendSymbol(b, key)
@@ -43,7 +49,7 @@ func Modified(failed bool, key string) messaging.DeliveryState {
 	return messaging.Modified(failed, false, encoding.EndMap(b, mark, 2))
 }
 
-// Has reports whether an outcome is modified, and contains key.
+// Has reports whether outcome is modified and contains key. It searches the encoded bytes without parsing them.
 func Has(outcome *messaging.DeliveryState, key string) bool {
 	return outcome.Kind == messaging.StateModified && bytes.Contains(outcome.Raw, []byte(key))
 }
@@ -52,8 +58,8 @@ func hasOutcomeKey(encoded []byte) bool {
 	return slices.ContainsFunc(outcomeKeys[:], func(key string) bool { return bytes.Contains(encoded, []byte(key)) })
 }
 
-// WithoutKeys returns a client's modified outcome without the annotations of routers. It drops every entry that has
-// such a key anywhere in it, since Has looks no closer.
+// WithoutKeys returns a client's modified outcome without the annotations that are reserved for routers. It drops every
+// entry that contains such a key anywhere, even in its value, because Has would match that too.
 func WithoutKeys(outcome messaging.DeliveryState) messaging.DeliveryState {
 	if !hasOutcomeKey(outcome.Raw) {
 		return outcome
@@ -78,7 +84,7 @@ func WithoutKeys(outcome messaging.DeliveryState) messaging.DeliveryState {
 	return messaging.Modified(f.DeliveryFailed, f.UndeliverableHere, b)
 }
 
-// withEntry returns a modified outcome with one more annotation. Value is encoded.
+// withEntry returns the modified outcome with one more annotation. The value must already be encoded.
 func withEntry(outcome messaging.DeliveryState, key string, value []byte) messaging.DeliveryState {
 	f, entries, items := annotationsOf(outcome)
 	b, mark := encoding.BeginMap(nil)
@@ -86,8 +92,8 @@ func withEntry(outcome messaging.DeliveryState, key string, value []byte) messag
 	return messaging.Modified(f.DeliveryFailed, f.UndeliverableHere, encoding.EndMap(b, mark, items+2))
 }
 
-// cutEntry returns a modified outcome without an annotation that withEntry has added, and its encoded value.
-// That is nil if there is none.
+// cutEntry undoes withEntry. It returns the outcome without the annotation key, and the annotation's encoded value. If
+// there is no such annotation, it returns the outcome unchanged and a nil value.
 func cutEntry(outcome messaging.DeliveryState, key string) (rest messaging.DeliveryState, value []byte) {
 	if !Has(&outcome, key) {
 		return outcome, nil
@@ -113,7 +119,7 @@ func cutEntry(outcome messaging.DeliveryState, key string) (rest messaging.Deliv
 	return outcome, nil
 }
 
-// cutNumber is cutEntry for a ulong.
+// cutNumber is like cutEntry, and decodes the value as a ulong.
 func cutNumber(outcome messaging.DeliveryState, key string) (rest messaging.DeliveryState, n uint64, found bool) {
 	rest, value := cutEntry(outcome, key)
 	if value == nil {
@@ -128,8 +134,8 @@ func withNumber(outcome messaging.DeliveryState, key string, n uint64) messaging
 	return withEntry(outcome, key, encoding.AppendUlong(nil, n))
 }
 
-// annotationsOf returns the fields of a modified outcome, and its encoded keys and values. What is malformed
-// counts as absent.
+// annotationsOf returns the fields of a modified outcome, the encoded keys and values of its annotations, and the number of
+// keys plus values. Malformed annotations count as absent.
 func annotationsOf(outcome messaging.DeliveryState) (f messaging.ModifiedFields, entries []byte, items int) {
 	f, err := messaging.ParseModified(outcome)
 	if err != nil || f.MessageAnnotations == nil {

@@ -1,13 +1,13 @@
 // Package settle decides what becomes of a message: whether it is retried, given back to its address, reported to its
 // sender, or counted as lost. Its functions are pure. Package links collects their inputs and acts on their results.
 //
-//	what has happened                      function        result
-//	the receiver has given a state         OnDisposition   an Action
-//	its link has ended without one         OnLinkEnd       an Action
-//	the sender has settled first           NeedsOutcome    whether to go on waiting
-//	an outgoing delivery has ended         OnEnd           a Verdict: whom to tell, and what to count
-//	a message is dropped at its address    OnDrop          a Verdict
+//	event                                        function        result
+//	the receiver has sent a delivery state       OnDisposition   an Action
+//	the link has ended without an outcome        OnLinkEnd       an Action
+//	the sender has settled first                 NeedsOutcome    whether to keep waiting for the outcome
+//	an outgoing delivery has ended               OnEnd           a Verdict: whether to report it, and how to count it
+//	a message is dropped at its address          OnDrop          a Verdict
 //
-// The table is in retry.go, verdict.go and fate.go. In each switch, the first case that applies decides. The other files read
-// and write the outcomes that routers exchange.
+// The decision rules are in retry.go, verdict.go and fate.go. In each switch, the first case that applies decides. The
+// other files encode and decode the outcomes that routers exchange.
 package settle

@@ -2,18 +2,21 @@ package settle
 
 import "sluice/amqp/messaging"
 
-// A Fate is how a message, or one copy of it, has ended. The values are ordered like outcomes in a fan-out: the sender
-// hears of the greatest.
+// This file classifies the end of a message for the balance of its address, the statistics that count how each message has
+// ended.
+
+// A Fate is how a message, or one copy of it, has ended. The values are ordered by the precedence of outcomes in a fan-out,
+// where the sender gets the greatest.
 type Fate uint8
 
 // The fates. Fates is their number.
 const (
-	FateDiscarded  Fate = iota // no subscriber or filter has wanted it
-	FateDropped                // it has failed, and its sender does not act on that
-	FateReleased               // by a receiver, or for lack of one
-	FateExpired                // its ttl has run out
-	FateModified               // by a receiver, or because that was lost
-	FatePresettled             // it was delivered, and has no outcome
+	FateDiscarded  Fate = iota // no subscriber or filter wanted the message
+	FateDropped                // it failed, and its sender does not act on the failure
+	FateReleased               // a receiver released it, or there was no receiver
+	FateExpired                // its ttl ran out
+	FateModified               // a receiver modified it, or was lost
+	FatePresettled             // it was delivered without an outcome
 	FateAccepted
 	FateRejected
 	Fates
@@ -28,16 +31,17 @@ func (f Fate) Delivered() bool { return f == FateAccepted || f == FatePresettled
 
 func (f Fate) failed() bool { return !f.Delivered() && f != FateDiscarded }
 
-// A Message has the inputs that only the balance needs.
+// A Message holds the properties of a message that OnEnd and OnDrop need, besides End, mainly to determine its Fate.
 type Message struct {
-	Settled       bool // by its sender, or because that has left
-	AcceptedEarly bool // the sender has heard accepted before any receiver said so
-	Copied        bool // the outcome of another copy may hide this one
-	Job           bool // the sender hears rejected in place of any other failure
-	CutOff        bool // by the router, which has told the sender rejected
+	Settled       bool // the sender has settled the message, or has detached
+	AcceptedEarly bool // the sender was sent accepted before any receiver had accepted the message
+	Copied        bool // the message has other copies, whose outcomes may hide the outcome of this copy
+	Job           bool // it is at a work queue, and the sender gets rejected in place of any other failure
+	CutOff        bool // the router has aborted the message, and has sent rejected to the sender
 }
 
-// withFate completes a verdict. What is delivered or unwanted is no loss, whatever has happened to its link.
+// withFate returns v with its Fate set to f. A message that was delivered or discarded does not count as lost, whatever has
+// happened to its link.
 func (v Verdict) withFate(f Fate) Verdict {
 	v.Fate = f
 	if v.Loss != Unwanted && !f.failed() {
@@ -46,15 +50,16 @@ func (v Verdict) withFate(f Fate) Verdict {
 	return v
 }
 
-// fate classifies an outcome, which is nil if there is none. One that the sender has been told counts instead.
+// fate classifies an outcome, which is nil if there is none. If the sender has already been sent an outcome (e.Told), that
+// outcome counts instead.
 func (e End) fate(m Message, outcome *messaging.DeliveryState) Fate {
 	told := e.Told != messaging.StateNone
 	if outcome == nil || told && outcome.Kind != e.Told {
 		outcome = &messaging.DeliveryState{Kind: e.Told}
 	}
-	listens := !m.Settled || told || e.Abandoned
-	heard := listens && e.Sender == Resends
-	byPeer := told || e.Cause == ByReceiver // a receiver or the next router
+	awaited := !m.Settled || told || e.Abandoned
+	senderActs := awaited && e.Sender == Resends
+	byPeer := told || e.Cause == ByReceiver // the outcome comes from a receiver or from the next router
 	byClient := byPeer && !e.ToRouter
 	switch kind := CountedAs(outcome); {
 	case IsUnmatched(outcome), Has(outcome, KeyEdgeOnly):
@@ -72,7 +77,7 @@ func (e End) fate(m Message, outcome *messaging.DeliveryState) Fate {
 		return FatePresettled
 	case e.Expired && !byClient && RefusesForGood(*outcome):
 		return FateExpired
-	case !heard, m.AcceptedEarly, m.Copied && !byPeer:
+	case !senderActs, m.AcceptedEarly, m.Copied && !byPeer:
 		return FateDropped
 	case m.Job:
 		return FateRejected
@@ -82,7 +87,7 @@ func (e End) fate(m Message, outcome *messaging.DeliveryState) Fate {
 	return FateModified
 }
 
-// Success is the fate of a message that is accepted, or has been sent settled.
+// Success returns the fate of a delivered message: FatePresettled if it has no outcome, and otherwise FateAccepted.
 func Success(withoutOutcome bool) Fate {
 	if withoutOutcome {
 		return FatePresettled

@@ -7,20 +7,26 @@ import (
 	"sluice/amqp/messaging"
 )
 
+// This file defines the special outcomes that routers exchange, and classifies outcomes. Each special outcome is a modified
+// outcome with an annotation (annotations.go). Between sluice routers, a plain released may be a return: no receiver has
+// had the message, and the previous router should send it elsewhere.
+
 var (
-	// Failed is modified with delivery-failed, and nothing else.
+	// Failed is modified with delivery-failed, and without annotations.
 	Failed = messaging.Modified(true, false, nil)
-	// ReleasedByReceiver stands for a receiver's own release between routers, where released means a return.
+	// ReleasedByReceiver says that a receiver has released the message. It is used between routers for which a plain
+	// released means a return.
 	ReleasedByReceiver = Modified(false, KeyReleased)
-	// ReturnedAfterLoss returns a message that a lost receiver may have seen.
+	// ReturnedAfterLoss gives a message back to the previous router after the loss of a receiver that may have seen it.
 	ReturnedAfterLoss = Modified(true, KeyReturned)
-	// Unmatched is the outcome of a message that no receiver's filter has selected. It is the weakest of a fan-out, so
-	// that it hides no outcome of a real receiver. Only routers that know filters see it; all others get accepted.
+	// Unmatched is the outcome of a message that no receiver's filter has selected. It has the lowest precedence in a
+	// fan-out, so that it never hides the outcome of a real receiver. Only routers that support filters get it, and all
+	// other peers get accepted.
 	Unmatched = Modified(false, keyUnmatched)
-	// EdgeOnly answers a multicast or publication from an edge router that has the only receivers itself. If it still has
-	// them, their outcomes and filters decide; otherwise this means released.
+	// EdgeOnly answers a multicast or publication from an edge router when the only receivers are at that edge router. If
+	// the edge router still has these receivers, their outcomes and filters decide. Otherwise EdgeOnly means released.
 	EdgeOnly = Modified(false, KeyEdgeOnly)
-	// Gone releases a reply whose address has ended for good. Only routers that know it see it.
+	// Gone releases a reply whose address has ended permanently. It is sent only to routers that understand it.
 	Gone = Modified(false, KeyGone)
 )
 
@@ -29,7 +35,8 @@ func IsUnmatched(state *messaging.DeliveryState) bool {
 	return state.Kind == messaging.StateModified && bytes.Equal(state.Raw, Unmatched.Raw)
 }
 
-// CountedAs is the kind of an outcome in the counters of a link.
+// CountedAs returns the kind under which an outcome appears in the counters of a link. Some special outcomes count as
+// accepted or released, although they are encoded as modified.
 func CountedAs(state *messaging.DeliveryState) messaging.StateKind {
 	if state.Kind != messaging.StateModified {
 		return state.Kind
@@ -53,8 +60,8 @@ func IsFailure(outcome *messaging.DeliveryState) bool {
 	return kind == messaging.StateReleased || kind == messaging.StateModified
 }
 
-// MayMeanLoss reports whether a router gives such a failure for a lost receiver.
-// Qpid Dispatch has its own encoding.
+// MayMeanLoss reports whether failure is an outcome that a router sends when a receiver is lost: released, or modified with
+// only delivery-failed. It compares the fields, because Qpid Dispatch encodes that outcome differently from Failed.
 func MayMeanLoss(failure *messaging.DeliveryState) bool {
 	if failure.Kind != messaging.StateModified {
 		return failure.Kind == messaging.StateReleased
@@ -63,7 +70,7 @@ func MayMeanLoss(failure *messaging.DeliveryState) bool {
 	return f.DeliveryFailed && !f.UndeliverableHere && annotations == 0
 }
 
-// RefusesForGood reports whether an outcome is rejected or undeliverable-here.
+// RefusesForGood reports whether an outcome is rejected, or modified with undeliverable-here.
 func RefusesForGood(outcome messaging.DeliveryState) bool {
 	if outcome.Kind != messaging.StateModified {
 		return outcome.Kind == messaging.StateRejected
@@ -81,7 +88,8 @@ func CountsAsAttempt(outcome messaging.DeliveryState) bool {
 	return err == nil && f.DeliveryFailed
 }
 
-// asksAgain reports whether an outcome asks for nothing but another delivery.
+// asksForRedelivery reports whether an outcome asks only for another delivery: it is released, or modified without
+// undeliverable-here and without annotations.
 func asksAgain(outcome messaging.DeliveryState) bool {
 	if outcome.Kind != messaging.StateModified {
 		return outcome.Kind == messaging.StateReleased
@@ -90,13 +98,13 @@ func asksAgain(outcome messaging.DeliveryState) bool {
 	return err == nil && !f.UndeliverableHere && f.MessageAnnotations == nil
 }
 
-// WrapLost says that a shared subscription has lost a stream, which has this outcome apart from that. Only edge routers
-// that know the annotation get it.
+// WrapLost returns an outcome which reports that a shared subscription has lost a streamed message. It embeds the outcome
+// that the message has apart from that loss. It is sent only to edge routers that understand KeyLost.
 func WrapLost(outcome messaging.DeliveryState) messaging.DeliveryState {
 	return withEntry(Failed, KeyLost, encoding.AppendBinary(nil, messaging.AppendDeliveryState(nil, outcome)))
 }
 
-// UnwrapLost undoes WrapLost. It returns other outcomes as they are.
+// UnwrapLost undoes WrapLost, and reports whether the outcome was wrapped. It returns other outcomes unchanged.
 func UnwrapLost(outcome messaging.DeliveryState) (_ messaging.DeliveryState, lost bool) {
 	rest, value := cutEntry(outcome, KeyLost)
 	if value == nil {
@@ -115,12 +123,13 @@ func UnwrapLost(outcome messaging.DeliveryState) (_ messaging.DeliveryState, los
 	return inner, true
 }
 
-// Retired says that a client has accepted the message in the broker's transaction that the ticket names.
+// Retired returns an outcome which reports that a client has accepted the message within a broker's transaction. The ticket
+// identifies that transaction.
 func Retired(ticket []byte) messaging.DeliveryState {
 	return withEntry(Failed, KeyRetired, encoding.AppendBinary(nil, ticket))
 }
 
-// Ticket undoes Retired.
+// Ticket returns the ticket of an outcome that Retired has made.
 func Ticket(outcome messaging.DeliveryState) ([]byte, error) {
 	_, value := cutEntry(outcome, KeyRetired)
 	dec := encoding.NewDecoder(value)

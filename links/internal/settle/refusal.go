@@ -5,13 +5,22 @@ import (
 	"sluice/amqp/messaging"
 )
 
-// A History counts the attempts that have come to nothing. It goes back with the message to its first router.
+// The receivers of a shared subscription or work queue are called workers. A worker refuses a message by releasing it, or
+// by modifying it without undeliverable-here, and the message is then offered to other workers. This file encodes and
+// decodes the annotations with which a router reports refusals to the previous router: which workers have refused the
+// message, and how many attempts it has had.
+
+// A History counts the failed attempts of a message. It travels in the outcome, back to the router where the message
+// entered the network.
 type History struct {
+	// Crashes counts the workers that were lost while they had the message, and Deliveries how often workers have seen it.
+	// Failures counts the rounds in which all workers have refused it.
 	Crashes, Deliveries, Failures int
 	Exhausted                     bool // the message has used up its attempts
 }
 
-// exhausted is added to the deliveries for History.Exhausted. Older routers give a message up at that count.
+// exhausted is added to the encoded number of deliveries to represent History.Exhausted. Older routers give a message up
+// when it reaches that number.
 const exhausted = 1000
 
 // WithHistory adds h to a modified outcome.
@@ -28,14 +37,14 @@ func WithHistory(outcome messaging.DeliveryState, h History) messaging.DeliveryS
 	return withNumber(outcome, keyDeliveries, uint64(min(h.Deliveries, exhausted-1)))
 }
 
-// CutHistory undoes WithHistory. A modified outcome without a history stands for one delivery, since older routers do
-// not count.
+// CutHistory undoes WithHistory. A modified outcome without a history counts as one delivery, because older routers send no
+// counts.
 func CutHistory(outcome messaging.DeliveryState) (rest messaging.DeliveryState, h History) {
-	const most = 1 << 20 // so that no sum overflows
+	const limit = 1 << 20 // so that no sum overflows
 	rest, crashes, _ := cutNumber(outcome, keyCrashes)
 	rest, failures, _ := cutNumber(rest, keyFailures)
 	rest, deliveries, counted := cutNumber(rest, keyDeliveries)
-	h = History{Crashes: int(min(crashes, most)), Deliveries: int(min(deliveries, most)), Failures: int(min(failures, most))}
+	h = History{Crashes: int(min(crashes, limit)), Deliveries: int(min(deliveries, limit)), Failures: int(min(failures, limit))}
 	switch {
 	case !counted && outcome.Kind == messaging.StateModified:
 		h.Deliveries = 1
@@ -45,21 +54,22 @@ func CutHistory(outcome messaging.DeliveryState) (rest messaging.DeliveryState, 
 	return rest, h
 }
 
-// Values of Refusal.Workers that identify nobody.
+// Values of Refusal.Workers that do not identify a set of workers.
 const (
-	SomeWorkers    = 0 // others at that router have not been offered the message
-	unnamedWorkers = 1 // all of an older router
+	SomeWorkers    = 0 // other workers at that router have not been offered the message
+	unnamedWorkers = 1 // all workers of an older router, which does not identify them
 )
 
-// WithWorkers adds to a modified outcome which workers have refused the message.
+// WithWorkers adds to a modified outcome the value that identifies the workers which have refused the message.
 func WithWorkers(outcome messaging.DeliveryState, workers uint64) messaging.DeliveryState {
 	return withNumber(outcome, keyWorkers, workers)
 }
 
-// A Partial describes a refusal by SomeWorkers. That of an older router is empty.
+// A Partial describes a refusal by only some of a router's workers (SomeWorkers). It is empty if an older router reports
+// the refusal.
 type Partial struct {
-	Refuser uint64 // identifies the first of them
-	Missed  string // the names of the others, separated by spaces
+	Refuser uint64 // identifies the first worker that refused the message
+	Missed  string // the names of the workers that were not offered it, separated by spaces
 }
 
 // WithPartial adds p and SomeWorkers to a modified outcome.
@@ -68,6 +78,7 @@ func WithPartial(outcome messaging.DeliveryState, p Partial) messaging.DeliveryS
 	return withEntry(outcome, keyMissed, encoding.AppendBinary(nil, []byte(p.Missed)))
 }
 
+// partialOf reads the annotations of WithPartial. It ignores a list of names that is malformed or too long.
 func partialOf(outcome messaging.DeliveryState) (p Partial) {
 	const maxBytes = 1 << 10
 	_, p.Refuser, _ = cutNumber(outcome, keyRefuser)
@@ -88,14 +99,15 @@ func WithoutAttempts(outcome messaging.DeliveryState) messaging.DeliveryState {
 
 // A Refusal is an outcome after which a shared subscription offers a message to other workers.
 type Refusal struct {
-	Outcome messaging.DeliveryState // as the worker has given it; borrowed
-	Workers uint64                  // set only if a router reports the refusal
-	Partial Partial
-	History History
-	Failed  bool // it raises the delivery-count
+	Outcome messaging.DeliveryState // the worker's own outcome; it may alias the bytes of the parsed outcome
+	Workers uint64                  // identifies the refusing workers; ParseRefusal sets it only if a router reports them
+	Partial Partial                 // set if a router reports SomeWorkers
+	History History                 // the attempts that this refusal stands for
+	Failed  bool                    // the refusal raises the delivery-count
 }
 
-// ParseRefusal reports whether an outcome is a refusal. For peerReturns, see Outgoing.
+// ParseRefusal decodes an outcome, and reports whether it is a refusal. The argument peerReturns says that the outcome
+// comes from a router for which released means that no receiver has had the message, and is therefore no refusal.
 func ParseRefusal(outcome messaging.DeliveryState, peerReturns bool) (r Refusal, ok bool) {
 	r = Refusal{Outcome: outcome, History: History{Deliveries: 1}}
 	if outcome.Kind != messaging.StateModified {

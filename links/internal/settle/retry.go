@@ -2,27 +2,35 @@ package settle
 
 import "sluice/amqp/messaging"
 
-// Keep is why an address has kept the bytes of a message after sending it. See links.Keep for the values.
+// This file decides whether a message is sent again after its receiver has sent a delivery state (OnDisposition), or after
+// its outgoing link has ended (OnLinkEnd). That is possible only if the address has kept the message's bytes.
+//
+// A worker is a receiver of a shared subscription or work queue, and a job is a message at a work queue. A worker refuses a
+// message by releasing it, or by modifying it without undeliverable-here. The next router returns a message to have it sent
+// elsewhere.
+
+// Keep says why an address has kept the bytes of a message after sending it. The order of the values matters: each value
+// from KeepForLoss on may allow a retry after a receiver has had the message.
 type Keep uint8
 
 const (
-	KeepNot Keep = iota
-	KeepForReturn
-	KeepForLoss
-	KeepForRefusal
-	KeepForRollback
-	KeepForRelease
+	KeepNot         Keep = iota // the bytes are not kept
+	KeepForReturn               // in case the next router returns the message
+	KeepForLoss                 // for a return, and in case the receiver is lost
+	KeepForRefusal              // for both of these, and in case a worker refuses the message
+	KeepForRollback             // in case a subscriber rolls it back, and then only for that subscriber
+	KeepForRelease              // in case the receiver detaches cleanly without having processed it
 )
 
 // Outgoing is the state of an outgoing delivery.
 type Outgoing struct {
 	Keep      Keep
 	Sent      bool // its last transfer has been written, and it is unsettled
-	Told      bool // the sender has been told an outcome that the receiver has not settled
+	Told      bool // the sender has been sent an outcome that the receiver has not settled yet
 	Abandoned bool // the sender has been given an outcome because the receiver is too slow
 
-	ToHop       bool // it goes to another router, and not to the link of one receiver
-	PeerReturns bool // the peer is a router whose released means that no receiver has had the message
+	ToHop       bool // the delivery goes to a next-hop router, and not over the link of one receiver
+	PeerReturns bool // the peer is a router, and released from it means that no receiver has had the message
 	Transacted  bool // the receiver uses transactions
 	Queue       bool // the receiver expects a queue, and may prefetch more than it processes
 }
@@ -36,15 +44,16 @@ type Retries uint8
 const (
 	AfterReturn   Retries = 1 << iota // the next router returns it
 	AfterRollback                     // the receiver rolls it back
-	AfterRelease                      // the receiver leaves in good order without having processed it
+	AfterRelease                      // the receiver detaches cleanly without having processed it
 	AfterRefusal                      // a worker of a shared subscription or work queue refuses it
 	AfterLoss                         // the receiver is lost
 )
 
-// Any reports whether r has one of the events.
+// Any reports whether r contains at least one of the events.
 func (r Retries) Any(events Retries) bool { return r&events != 0 }
 
-// Retries returns the events that the delivery is still kept for.
+// Retries returns the events after which the delivery can still be sent again. Once the sender has an outcome, only a
+// return remains.
 func (o Outgoing) Retries() (r Retries) {
 	if o.Keep != KeepNot && o.PeerReturns {
 		r |= AfterReturn
@@ -67,7 +76,8 @@ func (o Outgoing) Retries() (r Retries) {
 	return r
 }
 
-// NeedsOutcome reports whether the message may still come back, so that it stays unsettled when its sender settles.
+// NeedsOutcome reports whether the message may still come back, so that the outgoing delivery must stay unsettled when the
+// sender settles.
 func NeedsOutcome(o Outgoing) bool {
 	if o.Keep == KeepNot || o.Told {
 		return false
@@ -79,11 +89,11 @@ func NeedsOutcome(o Outgoing) bool {
 type Action uint8
 
 const (
-	Report         Action = iota // pass on the receiver's state, or its default outcome if it has left
-	ReportReleased               // end it as released
-	ReportFailed                 // end it as lost with its link
-	Retry                        // have the address send it again
-	RetryFailed                  // likewise, and count the loss of the receiver as an attempt
+	Report         Action = iota // pass on the receiver's state, or the link's default outcome if the link has ended
+	ReportReleased               // end the delivery as released
+	ReportFailed                 // end the delivery as lost with its link
+	Retry                        // give the message back to its address, which sends it again
+	RetryFailed                  // like Retry, but the loss of the receiver counts as a failed attempt
 	RetrySame                    // send it again to the same subscriber
 	RetryOthers                  // offer it to the workers that have not refused it
 	GiveBack                     // the next router has returned it: the address sends it elsewhere, or further back
@@ -91,10 +101,10 @@ const (
 	DeadLetter                   // give it back to its work queue, which sends it to the dead-letter address
 )
 
-// A Disposition is the situation in which a receiver gives a state.
+// A Disposition describes an outgoing delivery at the moment when its receiver sends a delivery state.
 type Disposition struct {
 	Outgoing
-	SenderSettled bool // nobody waits for the outcome
+	SenderSettled bool // the sender does not wait for the outcome
 	AwaitsBroker  bool // the peer is a router, and the message is to outlast the outage of a broker
 	Job           bool // the message is at a work queue
 	DeadLetters   bool // the job has a dead-letter address at this router
@@ -105,13 +115,14 @@ type Disposition struct {
 	Closing bool
 }
 
-// OnDisposition decides what follows from a receiver's state. That is Report if the message is accepted or not kept.
+// OnDisposition returns the action for a delivery state from the receiver. The action is Report if the message is accepted,
+// or was not kept.
 func OnDisposition(d Disposition, state messaging.DeliveryState) Action {
-	again := d.redelivers(state)
+	redeliver := d.redelivers(state)
 	switch {
-	case again && d.Keep != KeepForRollback:
+	case redeliver && d.Keep != KeepForRollback:
 		return Retry
-	case again && !d.LinkGone:
+	case redeliver && !d.LinkGone:
 		return RetrySame
 	case d.DeadLetters && d.Retries().Any(AfterRefusal) && RefusesForGood(state):
 		return DeadLetter
@@ -136,17 +147,20 @@ func (d Disposition) redelivers(state messaging.DeliveryState) bool {
 	return false
 }
 
+// refused reports whether state is a worker's refusal, after which other workers may get the message.
 func (d Disposition) refused(state messaging.DeliveryState) bool {
 	if !d.Retries().Any(AfterRefusal) {
 		return false
 	}
 	r, ok := ParseRefusal(state, d.PeerReturns)
-	// The next router passes a failure on as it is if it could not keep the job, or lacks the setting.
+	// The next router passes a worker's failure on unchanged if it could not keep the job, or if the address is not
+	// configured as a work queue there. For a job, that counts as a refusal too.
 	return ok || d.Job && r.Workers == unnamedWorkers && !Has(&state, KeyReturned)
 }
 
-// returned reports whether the next router has returned the message. A plain hop does not say whether a receiver has
-// had it, so its outcomes are for the sender, unless that cannot act on them and the message would be lost.
+// returned reports whether the next router has returned the message. A next hop without PeerReturns does not indicate
+// whether a receiver has had the message. Its outcomes therefore go to the sender, unless the sender cannot act on them and
+// the message would be lost.
 func (d Disposition) returned(state messaging.DeliveryState) bool {
 	wouldBeLost := d.ToHop && d.SenderSettled || d.AwaitsBroker
 	mayReturn := d.PeerReturns || d.Sent && wouldBeLost
@@ -158,15 +172,16 @@ func (d Disposition) returned(state messaging.DeliveryState) bool {
 
 // An Exit says what the end of a link means for the messages that its receiver has not settled.
 //
-//	state       the receiver                                   its unsettled messages
-//	ExitLost    is lost, reports an error, or is no client     have failed
-//	ExitSilent  leaves without ever having given an outcome    the oldest has failed; then ExitClean
-//	ExitClean   leaves otherwise                               are released
-//	ExitFinal   leaves, and its default outcome refuses them   get that outcome
-//	ExitBlames  ends the link over its only message            is rejected with the link's error
-//	ExitForced  is disconnected so that it reconnects          are sent again if kept; otherwise have failed
+//	value       the receiver                                     its unsettled messages
+//	ExitLost    is lost, reports an error, or is not a client    have failed
+//	ExitSilent  detaches without ever having given an outcome    the oldest has failed; the others as for ExitClean
+//	ExitClean   detaches cleanly in any other case               are released
+//	ExitFinal   detaches, and its default outcome refuses them   get that outcome
+//	ExitBlames  ends the link because of its only message        that message is rejected with the link's error
+//	ExitForced  is disconnected so that it reconnects            are sent again if kept; otherwise have failed
 //
-// A silent one may process messages and never settle them. Each of its visits therefore costs one attempt.
+// A silent receiver may be processing messages without ever settling them. Each of its links therefore costs the oldest
+// message one attempt.
 type Exit uint8
 
 const (
@@ -178,19 +193,19 @@ const (
 	ExitForced
 )
 
-// A LinkEnd is the situation of an unsettled delivery whose link has ended.
+// A LinkEnd describes an unsettled outgoing delivery whose link has ended.
 type LinkEnd struct {
 	Outgoing
 	Exit     Exit
-	Fanout   bool // it is one of several copies
+	Fanout   bool // the delivery is one of several copies of the message
 	Complete bool // all of the message has arrived
-	// EdgeDetached says that an edge router has detached the link, which it does only when it has settled all that it
-	// took from it.
+	// EdgeDetached says that an edge router has detached the link. It does that only after it has settled all deliveries
+	// that it took from the link, so the others can be sent elsewhere.
 	EdgeDetached bool
-	DeadLetters  bool // see Disposition
+	DeadLetters  bool // the job has a dead-letter address at this router
 }
 
-// OnLinkEnd decides what follows for such a delivery.
+// OnLinkEnd returns the action for an unsettled delivery whose link has ended.
 func OnLinkEnd(e LinkEnd) Action {
 	exit := e.Exit
 	if e.Fanout || e.answered() || !e.Sent {
@@ -215,7 +230,7 @@ func OnLinkEnd(e LinkEnd) Action {
 	return ReportFailed
 }
 
-// outlastsReceiver reports whether the message goes to another receiver however this one has left.
+// outlastsReceiver reports whether the message can go to another receiver even if this receiver was lost.
 func (e LinkEnd) outlastsReceiver() bool {
 	return e.Retries().Any(AfterLoss) && (e.Complete || e.Keep == KeepForRefusal)
 }

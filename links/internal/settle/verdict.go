@@ -7,75 +7,81 @@ import (
 	"sluice/amqp/messaging"
 )
 
-// A Sender says what the sender of a message does with its outcome.
+// This file decides how the final end of a message is reported and counted: whether the sender gets the outcome, whether a
+// subscription has missed the message, and whether it counts as lost. In general, a message counts as lost only if its
+// sender will not notice the failure, and only at one router.
+
+// A Sender classifies the sender of a message by how it acts on the outcome.
 //
-// A pre-settled message crosses between sluice routers unsettled. The router that received it settled hears its
-// outcome, and is the only one that counts it as lost. The exceptions are an expired message and a multicast copy for a
-// slow receiver or a lost router, which count where they are dropped.
+// A pre-settled message travels unsettled between sluice routers. The router that received it pre-settled gets its outcome,
+// and is the only router that counts it as lost. The exceptions are an expired message, and a multicast copy for a slow
+// receiver or a lost router. These count at the router that drops them.
 type Sender uint8
 
 const (
-	Resends            Sender = iota // it acts on a failure
-	IgnoresOutcome                   // it has sent the message unsettled, but does not
-	Presettled                       // it has sent the message settled to this router
-	PresettledUpstream               // or to an earlier one
+	Resends            Sender = iota // the sender acts on a failure
+	IgnoresOutcome                   // it has sent the message unsettled, but ignores the outcome
+	Presettled                       // it has sent the message pre-settled to this router
+	PresettledUpstream               // it has sent the message pre-settled to an earlier router
 )
 
 // A Loss says under which cause a message counts as lost.
 type Loss uint8
 
 const (
-	NotLost  Loss = iota // it has arrived, its sender will notice, or it is counted elsewhere
-	Unwanted             // no filter has selected it, which is no loss
+	NotLost  Loss = iota // the message has arrived, its sender will notice, or it is counted elsewhere
+	Unwanted             // no filter has selected the message, which is not a loss
 	LostNoReceiver
 	LostFailed
 	LostExpired
 )
 
-// A Verdict says who learns of the end of a message, and how the balance and the drop counters count it.
+// A Verdict says whether the end of a message is reported to its sender, and how it counts in the drop counters and in the
+// balance (the statistics of how the messages of an address have ended).
 type Verdict struct {
-	Fate   Fate
+	Fate   Fate // how the message counts in the balance
 	Report bool // the sender gets the outcome
-	Missed bool // its subscription, if any, counts it as not processed
-	Final  bool // and the outcome is the receiver's own
-	Loss   Loss
+	Missed bool // the message's subscription, if any, counts it as not processed
+	Final  bool // Missed is set, and the outcome is the receiver's own
+	Loss   Loss // how the message counts in the drop counters
 	IfLast bool // the loss counts only if no other part of the fan-out has found a receiver
 }
 
-// A Cause is what has ended an outgoing delivery.
+// A Cause is the event that has ended an outgoing delivery.
 type Cause uint8
 
 const (
-	ByTransfer Cause = iota // it was sent settled, or aborted
-	ByReceiver              // which has settled it
-	BySender                // which has settled first
-	ByLinkEnd
-	ByLink    // which has dropped it unsent
-	ByAddress // likewise
+	ByTransfer Cause = iota // the delivery was sent settled, or aborted
+	ByReceiver              // the receiver has settled it
+	BySender                // the sender has settled it first
+	ByLinkEnd               // its link has ended
+	ByLink                  // the outgoing link has dropped it unsent
+	ByAddress               // the address has dropped it unsent
 )
 
-// An End is the situation of an outgoing delivery that is not tried again.
+// An End describes an outgoing delivery that has ended and is not tried again.
 type End struct {
 	Cause Cause
-	Told  messaging.StateKind // an outcome that the sender has been told before the receiver settled
+	Told  messaging.StateKind // the outcome that the sender was sent before the receiver settled, if any
 
 	Sender        Sender
-	SenderWaits   bool // for this outcome
-	FromRouter    bool // the message is a router's own
-	FromService   bool // it is a reply of management
-	Aborted       bool
-	Expired       bool // its ttl has run out
-	Fanout        bool // it is one of several copies
-	Shared        bool // it is for a shared subscription
-	Abandoned     bool // see Outgoing
-	AcceptedEarly bool // the sender has heard accepted when the message was sent
+	SenderWaits   bool // the sender waits for this outcome
+	FromRouter    bool // the message is a router's own control message
+	FromService   bool // the message is a reply from management
+	Aborted       bool // the incoming transfer was aborted
+	Expired       bool // the message's ttl has run out
+	Fanout        bool // the delivery is one of several copies of the message
+	Shared        bool // the message is for a shared subscription
+	Abandoned     bool // the sender has been given an outcome because the receiver is too slow
+	AcceptedEarly bool // the sender was sent accepted as soon as the message had been sent
 
-	Queue    bool // see Outgoing; needed only with AcceptedEarly
-	ToRouter bool
+	Queue    bool // the receiver expects a queue; needed only with AcceptedEarly
+	ToRouter bool // the peer of the outgoing link is a router
 	Detached bool // the peer has detached the link without an error; needed only with ByLinkEnd
 }
 
-// OnEnd decides who learns of an outcome, which is nil if there is none. Accepted is only reported.
+// OnEnd returns the verdict for an outgoing delivery that has ended with outcome, which is nil if there is none. An
+// accepted outcome is reported, and never counts as lost.
 func OnEnd(e End, m Message, outcome *messaging.DeliveryState) Verdict {
 	v := Verdict{Report: outcome != nil && e.SenderWaits}
 	switch {
@@ -86,40 +92,41 @@ func OnEnd(e End, m Message, outcome *messaging.DeliveryState) Verdict {
 		v.Missed = e.missed(cmp.Or(e.Told, CountedAs(outcome)))
 		v.Loss = e.loss(outcome)
 	}
-	v.Missed = v.Missed || m.Job && e.Cause == ByLink && !e.Aborted // it is too large for its worker
+	v.Missed = v.Missed || m.Job && e.Cause == ByLink && !e.Aborted // the job is too large for its worker
 	v.Final = v.Missed && e.Cause == ByReceiver && !e.AcceptedEarly
 	if e.Fanout && v.Loss != NotLost {
-		// A multicast message owes nothing to a receiver that has left, unless that was the last one.
+		// A multicast message is not lost because one receiver has detached, unless that was its last receiver.
 		v.IfLast = v.Loss == LostNoReceiver || e.Cause == ByLinkEnd && !e.ToRouter
 	}
 	return v.withFate(e.fate(m, outcome))
 }
 
-// missed reports whether a subscription has not processed the message.
+// missed reports whether the message's subscription counts it as not processed, given the kind of its outcome.
 func (e End) missed(kind messaging.StateKind) bool {
 	unsubscribed := e.Cause == ByLinkEnd && (e.Detached || !e.ToRouter)
 	switch {
-	case e.Cause == ByAddress: // which counts it itself
+	case e.Cause == ByAddress: // the address counts the message itself
 		return false
 	case e.FromRouter, e.Aborted:
 		return false
-	case e.Abandoned && e.Shared: // it was counted then
+	case e.Abandoned && e.Shared: // it was counted when it was abandoned
 		return false
-	case e.AcceptedEarly: // whatever has happened, nobody else hears of it
+	case e.AcceptedEarly: // the sender has already been sent accepted, so only this count shows a failure
 		return kind != messaging.StateAccepted
 	case unsubscribed && !e.Shared:
 		return false
-	case kind == messaging.StateRejected: // by a router, and the sender does not hear it
+	case kind == messaging.StateRejected: // the sender of a pre-settled message does not see a rejection
 		return e.Sender == Presettled || e.Sender == PresettledUpstream
 	}
 	return kind == messaging.StateReleased || kind == messaging.StateModified
 }
 
+// loss returns the cause under which a message with an outcome other than accepted counts as lost.
 func (e End) loss(outcome *messaging.DeliveryState) Loss {
 	released := outcome.Kind == messaging.StateReleased || Has(outcome, KeyReleased)
 	branchLost := e.Cause == ByLinkEnd && e.Fanout && e.ToRouter
 	switch {
-	case branchLost && e.Sender == PresettledUpstream: // the first router cannot tell that from the combined outcome
+	case branchLost && e.Sender == PresettledUpstream: // the first router cannot see this in the combined outcome
 		return LostFailed
 	case !e.unnoticed():
 		return NotLost
@@ -148,19 +155,20 @@ func (e End) expiredDownstream(outcome *messaging.DeliveryState) bool {
 	return err == nil && modified.UndeliverableHere
 }
 
-// unnoticed reports whether only a counter can tell that the message has not arrived.
+// unnoticed reports whether the sender will not notice a failure, so that this router's drop counters have to show it.
 func (e End) unnoticed() bool {
 	switch {
 	case e.Sender == Presettled && !e.FromRouter:
-		return !e.FromService // whose client has given up
+		return !e.FromService // a management reply fails only if its client has given up
 	case e.AcceptedEarly:
 		return e.Queue // otherwise its subscription counts it
 	}
 	return e.Sender == IgnoresOutcome && !e.Abandoned
 }
 
-// OnDrop is OnEnd for a message, or a part of a fan-out, that has no outgoing delivery. The address that drops it knows
-// the cause, and keeps its own counters. Of e it needs Sender, Fanout, Aborted and Expired.
+// OnDrop is like OnEnd, for a message or a part of a fan-out that is dropped without an outgoing delivery. The address that
+// drops it knows the cause, and keeps its own counters. The caller needs to set only the fields Sender, Fanout, Aborted and
+// Expired of e.
 func OnDrop(e End, m Message, outcome *messaging.DeliveryState) Verdict {
 	sender, fanout := e.Sender, e.Fanout
 	v := Verdict{Report: sender != Presettled}

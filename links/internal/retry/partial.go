@@ -5,14 +5,19 @@ import (
 	"strings"
 )
 
-// maxMissed bounds what waits with a job. Of more workers, those with the first names stand for all.
+// A round offers a job to each worker once, but it does not wait indefinitely for workers that are busy. This file combines
+// such partial rounds, so that a job counts as failed once every worker has refused it in at least one of them. The types
+// are not safe for concurrent use.
+
+// maxMissed bounds the number of names and releasers that are stored with a job. If more workers were missed, the names
+// that sort first stand for all of them.
 const maxMissed = 16
 
-// Missed names the workers that were too busy for their turn in a round. The name of a worker behind another router begins
-// with that of the router, which alone stands for all behind it.
+// Missed is the sorted list of the names of the workers that were too busy for their turn in a round. The name of a worker
+// behind another router begins with the name of that router. The router's name alone stands for all workers behind it.
 type Missed []string
 
-// With adds a worker or router.
+// With returns m with the name of a worker or router added, keeping at most maxMissed names. It may modify m.
 func (m Missed) With(name string) Missed {
 	at, found := slices.BinarySearch(m, name)
 	if found || at == maxMissed {
@@ -21,7 +26,8 @@ func (m Missed) With(name string) Missed {
 	return slices.Insert(m[:min(len(m), maxMissed-1)], at, name)
 }
 
-// intersect returns those that both rounds have missed.
+// intersect returns the workers that are in both m and other. If one list names a router and the other a worker behind it,
+// the result has the worker.
 func (m Missed) intersect(other Missed) (both Missed) {
 	for _, a := range m {
 		for _, b := range other {
@@ -33,15 +39,18 @@ func (m Missed) intersect(other Missed) (both Missed) {
 	return both
 }
 
-// PartialRounds adds up the rounds that have missed workers. Workers with long jobs are hardly ever all free during one.
+// PartialRounds combines the rounds that have missed some workers. Workers with long jobs are hardly ever all free during a
+// single round.
 type PartialRounds struct {
-	missed    Missed   // by all of these rounds
-	releasers []uint64 // the latest that may only have prefetched the job
-	confirmed bool     // one of those has released it again, so it had seen it
+	missed    Missed   // the workers that all of these rounds have missed
+	releasers []uint64 // the latest workers that have released the job, and may only have prefetched it
+	confirmed bool     // one of the releasers has released the job again, so it had seen the job
 }
 
-// Add reports whether the rounds have together reached every worker. Refuser identifies one that has refused the job in this
-// round, and is 0 if that is unknown. Seen says that an application has certainly had the job.
+// Add records a round that has missed some workers, and reports whether the rounds together have reached every worker. The
+// refuser identifies a worker that has refused the job in this round, and is 0 if that is unknown. The argument seen says
+// that an application has certainly had the job. Otherwise the round counts only once some worker has released the job
+// twice.
 func (p *PartialRounds) Add(missed Missed, refuser uint64, seen bool) (complete bool) {
 	p.confirmed = p.confirmed || refuser != 0 && slices.Contains(p.releasers, refuser)
 	switch {
@@ -56,5 +65,5 @@ func (p *PartialRounds) Add(missed Missed, refuser uint64, seen bool) (complete 
 	return p.missed == nil
 }
 
-// Restart follows a complete round.
+// Restart forgets the missed workers. It is called when a round, or a series of partial rounds, has reached every worker.
 func (p *PartialRounds) Restart() { p.missed = nil }

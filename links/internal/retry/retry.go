@@ -2,7 +2,7 @@ package retry
 
 import "time"
 
-// The limits of a History.
+// The limits for the counts in a History. Decide and usedUp show which of them apply to a message.
 const (
 	maxCrashes    = 10
 	maxRounds     = 5
@@ -10,40 +10,41 @@ const (
 	maxDeliveries = 1000
 )
 
-// MaxPause ends at the next sweep, which is at most a second later.
+// MaxPause is the longest pause between two rounds. A pause actually ends at the address's next periodic sweep, which is at
+// most a second later.
 const MaxPause = 9 * time.Second
 
-// Settings are those of the address.
+// Settings are the retry settings of the message's address.
 type Settings struct {
-	WorkQueue bool
-	Period    time.Duration // for which a failing job is tried at least
+	WorkQueue bool          // the address is a work queue
+	Period    time.Duration // the minimum time for which a failing job is retried
 }
 
-// A History is what counts against a message. In a round, it is offered to each worker once.
+// A History counts the failed attempts of a message. In a round, the message is offered to each worker (receiver) once.
 type History struct {
-	Crashes   int           // workers that were lost while it was their oldest message
+	Crashes   int           // workers that were lost while this was their oldest message
 	Losses    int           // deliveries that have ended without an outcome
 	Refusals  int           // deliveries that a worker has released or modified
-	Failures  int           // rounds in which all workers have refused it
-	Rounds    int           // such rounds in a row with the same workers
-	Returns   int           // rounds, at most one a second, with those in which it may only have been prefetched
-	Exhausted bool          // the router of its workers has given it up
-	Tried     time.Duration // at workers and in pauses, since it first failed
+	Failures  int           // rounds in which all workers have refused the message
+	Rounds    int           // consecutive such rounds with the same set of workers
+	Returns   int           // rounds, including any in which it may only have been prefetched; at most one counts per second
+	Exhausted bool          // the router of its workers has given the message up
+	Tried     time.Duration // time spent at workers and in pauses since the first failure
 }
 
-// An Event is what has just happened to a message.
+// An Event is the occasion for a decision about a message.
 type Event uint8
 
 // The events.
 const (
-	Returned    Event = iota // it is back at its address, and a worker may be left to try
-	RoundFailed              // all workers have refused it
+	Returned    Event = iota // the message is back at its address, and some worker may not have tried it yet
+	RoundFailed              // all workers have refused the message
 )
 
-// A Reason says why a job has ended without being done. A dead letter has it in an annotation.
+// A Reason says why a job has ended without being processed. A dead letter carries it in an annotation.
 type Reason string
 
-// The reasons. Decide gives the first two.
+// The reasons. Decide returns only Failed and Crashed.
 const (
 	Failed        Reason = "failed"
 	Crashed       Reason = "crashed"
@@ -52,13 +53,15 @@ const (
 	Undeliverable Reason = "undeliverable"
 )
 
-// A Decision is "try again now" if it is the zero value.
+// A Decision says what happens to a message next. The zero value means that it is tried again now.
 type Decision struct {
-	Pause  time.Duration // the next attempt is at the first sweep after that
-	GiveUp Reason
+	Pause  time.Duration // if not 0, the next attempt is at the first sweep after this delay
+	GiveUp Reason        // if not empty, the message is given up for this reason
 }
 
-// Decide returns what becomes of a message.
+// Decide returns what happens to a message after the event e. The message is given up if it has crashed too many workers,
+// or if it has used up both its attempts and the retry period. After a failed round, it pauses for a quarter of the time
+// that it has been tried, but not for more than MaxPause or beyond the end of the period.
 func Decide(e Event, h History, s Settings) Decision {
 	switch {
 	case h.Crashes >= maxCrashes:
@@ -71,14 +74,14 @@ func Decide(e Event, h History, s Settings) Decision {
 	return Decision{}
 }
 
-// usedUp reports whether the message has had the attempts that it gets however short the period is.
+// usedUp reports whether the message has had the minimum number of attempts, which it gets however short the period is.
 func (h History) usedUp(e Event, s Settings) bool {
 	switch {
 	case h.Exhausted, h.Rounds >= maxRounds:
 		return true
 	case s.WorkQueue && e == RoundFailed && h.Failures >= maxRounds && h.Returns >= maxFailures:
-		return true // it really fails, so its workers take batches
-	case s.WorkQueue: // whose workers may keep changing, as a polling consumer does with each poll
+		return true // the job does fail, and the other returns came from workers that prefetch it in batches
+	case s.WorkQueue: // Rounds may stay low, because the workers can keep changing, as a polling consumer does with each poll
 		return h.Failures >= maxFailures || h.Losses >= maxDeliveries
 	}
 	return h.Losses+h.Refusals >= maxDeliveries

@@ -8,18 +8,20 @@ import (
 	"sluice/router/internal/forwarding/leftover"
 )
 
-// An anonymous link has credit whatever single addresses can take, unless it attaches while its user has left too much
-// behind (package leftover). Such a link is limited until the leftovers have drained. It gets little credit, and more
-// only while its messages get through, so it reaches healthy addresses and adds little to a blocked one.
+// This file decides whether an anonymous incoming link gets credit. Normally it does, regardless of the state of individual
+// addresses. The exception is a link that attaches while earlier links of the same user have left too many undelivered
+// messages behind (package leftover). Such a link is limited until these messages have drained: it gets little credit, and
+// gets more only while its messages are being delivered. It can therefore still reach healthy addresses, but adds little to
+// a blocked address. Once its credit gate (links.Gate) has been open, a link is never limited again.
 
-// anonymousCredit is the state of that limit.
+// anonymousCredit is the state of that limit for one link. It is guarded by the lock of the link's connection.
 type anonymousCredit struct {
-	recounted bool // the user's account was brought up to date for this link
+	recounted bool // the user's account has been brought up to date, which is done once for each link
 	leftover.Sender
 }
 
-// limitedBacklog is how many bytes a limited link may have undelivered and still get credit. It stands in for the
-// marks where this router has none: beyond an uplink, and before a message is routed.
+// limitedBacklog is the number of undelivered bytes at which a limited link gets no more credit. It replaces the watermarks
+// of an address where this router has none: behind the uplink, and before a message has been routed.
 const limitedBacklog = 32 << 10
 
 // GateFor implements links.Forwarder.
@@ -52,9 +54,11 @@ func (n *Anonymous) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason
 	return gate, waitDepartedSenders
 }
 
-// rejectWaitingJobs returns the rest of the batch. That includes pre-settled jobs, whose sender would not hear of it.
+// rejectWaitingJobs rejects the messages of a batch if a is a work queue at which they would have to wait, because it has no
+// worker or already has waiting jobs. It returns the messages that remain. Pre-settled jobs always remain, since their
+// sender would not learn of the rejection.
 func (n *Anonymous) rejectWaitingJobs(a *Address, r *links.Receiver, batch []*links.Delivery) []*links.Delivery {
-	noWorker := a.Gate() == links.GateClosed && a.hooks.Beyond == nil // an edge router may not know yet
+	noWorker := a.Gate() == links.GateClosed && a.hooks.Beyond == nil // an edge router may not know of remote workers yet
 	if !a.Control().Treatment().WorkQueue || !noWorker && a.Measure().Waiting == 0 {
 		return batch
 	}
@@ -69,6 +73,8 @@ func (n *Anonymous) rejectWaitingJobs(a *Address, r *links.Receiver, batch []*li
 	})
 }
 
+// onlyQueue identifies the address to which the link has sent all its messages. It returns the zero value if there is no
+// such single address, or if that address may pass messages on to others.
 func (n *Anonymous) onlyQueue() leftover.Queue {
 	if n.first == nil || n.first.resolves() {
 		return leftover.Queue{}
@@ -76,7 +82,8 @@ func (n *Anonymous) onlyQueue() leftover.Queue {
 	return leftover.Queue{Key: n.first.Key, Gate: n.first.Gate}
 }
 
-// backedUp reports whether more messages of a limited link would probably wait.
+// backedUp reports whether further messages of a limited link would probably have to wait: an address that the link has sent
+// to is still full, the link has limitedBacklog bytes undelivered, or its route to the interior router is congested.
 func (n *Anonymous) backedUp(r *links.Receiver) bool {
 	for a := range n.full {
 		if a.full() {
@@ -90,7 +97,7 @@ func (n *Anonymous) backedUp(r *links.Receiver) bool {
 		return false
 	}
 	own := n.Uplink.Address()
-	return own != nil && slices.ContainsFunc(own.destinations(), func(s *Destination) bool {
-		return s.Throttled() || s.Streams() > 0 || s.Outgoing() >= limitedBacklog
+	return own != nil && slices.ContainsFunc(own.destinations(), func(dest *Destination) bool {
+		return dest.Throttled() || dest.Streams() > 0 || dest.Outgoing() >= limitedBacklog
 	})
 }

@@ -8,60 +8,69 @@ import (
 	"sluice/links"
 )
 
-// A dispatcher sorts one batch of a link by the addresses that its messages go to. Each address is then
-// locked once, and gets its messages in the order of their arrival. The resolvers say where they go:
+// A dispatcher routes one batch of deliveries from an incoming link, when they may go to other addresses than the link's
+// target. It collects the deliveries for each address and then enqueues them together, so that an address receives its
+// messages in their order of arrival, and is locked once for all of them.
 //
-//	anonymous.go  the address that a message names
-//	spread.go     the bindings of an exchange
-//	topic_publish.go    the subscriptions to a topic
-//	topic_publish_implicit.go
-//	              the JMS subscriptions to an address without a section
-//	fallback.go   the twin of an address without receivers
+// The functions that decide which addresses a message goes to are called resolvers:
+//
+//	anonymous.go               the address in the message's "to" field
+//	spread.go                  the bindings of an exchange (Spread)
+//	topic_publish.go           the subscriptions to a topic
+//	topic_publish_implicit.go  the JMS subscriptions to an address that no address section configures
+//	fallback.go                the fallback address of an address without receivers
+//
+// A dispatcher has no lock of its own. One goroutine uses it from newDispatcher to close, under the lock of the link's
+// connection. The caller must hold no address lock.
 type dispatcher struct {
-	r      *links.Receiver
-	origin origin // nil for messages that are republished
-	// resumes is set while messages come out of a publishBacklog.
+	r      *links.Receiver // the incoming link
+	origin origin          // the link's target; nil for messages that are republished (topic_republish.go)
+	// resumedBacklog is the backlog from which the messages are being taken, or nil if they have just arrived.
 	resumes *publishBacklog
 
-	// sorts says that the batch is a client's, and large enough to be worth resolving each name once and merging runs.
+	// sorts is set if the batch comes from a client, and is large enough that it pays to cache name lookups in names and to
+	// merge similar small messages into batched deliveries.
 	sorts bool
 	names nameCache
 
-	parcels   []parcel
-	byAddress map[*Address]int
-	// targets has the addresses of an edge router that bindings have led to (wayUp).
+	parcels   []parcel         // the collected deliveries, one element for each address
+	byAddress map[*Address]int // the index of each address in addressBatches
+	// targets holds, at an edge router, the addresses that exchange bindings have led to, each with its exchange and target.
+	// It is used to find the route to the interior router for these addresses (edge_uplink.go).
 	targets map[*Address]boundTarget
 
 	publication
-	published publishedRun
+	published publishedRun // messages for subscriptions that are not in addressBatches yet
 }
 
-// An origin is what a link sends to: an address, or the anonymous terminus.
+// An origin is the target of an incoming link: an Address, or the anonymous terminus.
 type origin interface {
-	// fed tells that messages of r have gone to an address that is over its high mark.
+	// fed notifies the origin that messages of r have gone to an address that is over its high watermark.
 	fed(r *links.Receiver, full *Address)
-	// sendUp takes what goes up from an edge router by a way of the link's own, and returns what is left for a.
+	// sendUp diverts the messages that an edge router must send to its interior router by another route than the uplink of a
+	// itself. It returns the deliveries that remain to be enqueued at a.
 	sendUp(p *dispatcher, a *Address, batch []*links.Delivery) (rest []*links.Delivery)
 }
 
-// A parcel holds the messages for one address.
+// An addressBatch holds the deliveries that a dispatcher has collected for one address.
 type parcel struct {
 	to    *Address
 	batch []*links.Delivery
-	open  bool // more messages may be merged into the last delivery
+	open  bool // further messages may be merged into the last delivery of batch
 }
 
 var dispatcherPool = sync.Pool{New: func() any {
 	return &dispatcher{byAddress: map[*Address]int{}, targets: map[*Address]boundTarget{}}
 }}
 
+// newDispatcher returns a dispatcher for messages of the incoming link r, whose target is from. The caller must call close.
 func newDispatcher(r *links.Receiver, from origin) *dispatcher {
 	p := dispatcherPool.Get().(*dispatcher)
 	p.r, p.origin = r, from
 	return p
 }
 
-// close delivers what is left.
+// close enqueues the deliveries that are still collected, and returns the dispatcher to the pool.
 func (p *dispatcher) close() {
 	p.flush()
 	p.forgetTopic()
@@ -71,14 +80,17 @@ func (p *dispatcher) close() {
 	dispatcherPool.Put(p)
 }
 
-// optionalResolvers are those that an address gets and loses while it is in use. Nearly all have none. They are changed
-// under the lock of the address, and read without it.
+// optionalResolvers holds the resolvers that an address can gain and lose while it is in use. Nearly all addresses have
+// none, and current is then nil. The set is replaced as a whole under the lock of the address, and is read without that
+// lock.
 type optionalResolvers struct{ current atomic.Pointer[resolverSet] }
 
+// A resolverSet is an immutable snapshot of the optional resolvers of an address. Each field may be nil.
 type resolverSet struct {
-	spread   *Spread
-	implicit *implicitTopic
-	// Messages wait to be published, and later ones must not overtake them (topic_publish_backlog.go).
+	spread   *Spread        // the exchange whose bindings apply to the address
+	implicit *implicitTopic // set while the address is an implicit topic
+	// backlogs is set while messages for the address wait to be published. Later messages of the same connection must not
+	// overtake them (topic_publish_backlog.go).
 	backlogs *publishBacklogs
 }
 
@@ -115,14 +127,16 @@ func (r *optionalResolvers) store(set resolverSet) {
 	}
 }
 
-// resolves reports whether messages for the address may go to others.
+// resolves reports whether messages for the address must pass through a dispatcher, because it is a topic or has an optional
+// resolver.
 func (a *Address) resolves() bool { return a.isTopic() || a.resolvers.current.Load() != nil }
 
-// unattached reports whether messages come to a from a link that is not attached to it: an anonymous one, or that of
-// an exchange. An edge router then may have no link up for a.
+// unattached reports whether the messages reach a from a link that is not attached to it: an anonymous link, or a link to an
+// exchange that has a binding to a. At an edge router, a may then have no link to the interior router.
 func (p *dispatcher) unattached(a *Address) bool { return p.r.Anonymous() || p.origin != origin(a) }
 
-// route passes messages for a to its resolvers, and sorts them in.
+// route applies the resolvers of a to messages for that address, and collects the resulting deliveries. If earlier messages
+// of the connection wait to be published at a, the messages join that backlog after the exchange bindings have been applied.
 func (p *dispatcher) route(a *Address, batch []*links.Delivery) {
 	if x := a.resolvers.load().spread; x != nil {
 		batch = p.spread(a, x, batch)
@@ -132,7 +146,8 @@ func (p *dispatcher) route(a *Address, batch []*links.Delivery) {
 	}
 }
 
-// publishOrAdd is route behind the bindings.
+// publishOrAdd is the part of route that follows the exchange bindings and the backlog check. It publishes the messages if a
+// is a configured or implicit topic, and otherwise collects them for a itself.
 func (p *dispatcher) publishOrAdd(a *Address, batch []*links.Delivery) {
 	if a.isTopic() {
 		p.publish(a, batch)
@@ -147,13 +162,14 @@ func (p *dispatcher) publishOrAdd(a *Address, batch []*links.Delivery) {
 	}
 }
 
-// add sorts in a delivery, or a share of one, that needs no resolver any more.
+// add collects a delivery, or a share of a forked delivery, whose final address is a.
 func (p *dispatcher) add(a *Address, d *links.Delivery) {
 	c := p.parcel(a)
 	c.batch, c.open = append(c.batch, d), false
 }
 
-// merge is add for messages that have named a. It merges them into runs.
+// merge collects messages of an anonymous link that are addressed to a. Unlike add, it merges similar consecutive messages
+// for a into one batched delivery.
 func (p *dispatcher) merge(a *Address, batch []*links.Delivery) {
 	c := p.parcel(a)
 	for _, d := range batch {
@@ -163,7 +179,7 @@ func (p *dispatcher) merge(a *Address, batch []*links.Delivery) {
 	}
 }
 
-// parcel is valid until the next call.
+// batchFor returns the addressBatch of a, and creates it if necessary. The pointer is valid until the next call.
 func (p *dispatcher) parcel(a *Address) *parcel {
 	if n := len(p.parcels); n > 0 && p.parcels[n-1].to == a {
 		return &p.parcels[n-1]
@@ -171,13 +187,13 @@ func (p *dispatcher) parcel(a *Address) *parcel {
 	i, ok := p.byAddress[a]
 	if !ok {
 		i = len(p.parcels)
-		p.parcels = slices.Grow(p.parcels, 1)[:i+1] // with the memory of an earlier batch
+		p.parcels = slices.Grow(p.parcels, 1)[:i+1] // reuses the element's slice from an earlier batch
 		p.parcels[i].to, p.byAddress[a] = a, i
 	}
 	return &p.parcels[i]
 }
 
-// flush delivers all parcels.
+// flush enqueues all collected deliveries at their addresses.
 func (p *dispatcher) flush() {
 	p.endPublishedRun()
 	if len(p.parcels) == 0 {
@@ -192,14 +208,17 @@ func (p *dispatcher) flush() {
 	clear(p.byAddress)
 }
 
-// deliver gives messages to a at once, behind all that has been sorted in.
+// deliver enqueues messages at a immediately. It flushes first, so that they do not overtake collected deliveries.
 func (p *dispatcher) deliver(a *Address, batch []*links.Delivery) {
 	p.flush()
 	p.enqueue(a, batch)
 }
 
+// enqueue passes deliveries to their final address, except for any that the origin diverts to the interior router.
 func (p *dispatcher) enqueue(a *Address, batch []*links.Delivery) {
-	if a.hooks.Beyond != nil && p.unattached(a) { // see TryUnlink
+	// The counter keeps TryUnlink from detaching the address's link to the interior router while these messages, which may
+	// have chosen that link, are not enqueued yet.
+	if a.hooks.Beyond != nil && p.unattached(a) {
 		a.dests.passing.Add(1)
 		defer a.dests.passing.Add(-1)
 	}
@@ -215,7 +234,8 @@ func (p *dispatcher) enqueue(a *Address, batch []*links.Delivery) {
 	p.note(a.enqueue(batch, p.r.Conn()))
 }
 
-// note takes the result of enqueue.
+// note takes the result of Address.enqueue, which is nil or an address that is over its high watermark, and reports such an
+// address to the origin.
 func (p *dispatcher) note(full *Address) {
 	if full != nil && p.origin != nil {
 		p.origin.fed(p.r, full)

@@ -7,8 +7,13 @@ import (
 	"sluice/links"
 )
 
-// split yields d if whole is set, and otherwise the messages of its run one by one. The caller gives up d,
-// and has to take everything that is yielded.
+// This file has the helpers that turn one delivery into several. There are two ways to do that. A batched delivery (several
+// similar small messages in one links.Delivery) can be split into its messages. A delivery can also be forked into shares:
+// references to the same delivery, one for each address or destination, whose outcomes are combined for the sender.
+
+// split yields d itself if whole is set. Otherwise d must be a batched delivery, and split yields its remaining messages as
+// separate deliveries. The caller gives up its reference to d and owns each yielded delivery. It must not end the loop
+// early.
 func split(d *links.Delivery, whole bool, by *transport.Conn) iter.Seq[*links.Delivery] {
 	return func(yield func(*links.Delivery) bool) {
 		if whole {
@@ -22,12 +27,16 @@ func split(d *links.Delivery, whole bool, by *transport.Conn) iter.Seq[*links.De
 	}
 }
 
-// A forkMode says whether a message is first copied out of the buffer that it was read into.
+// A forkMode says whether fork first copies a message out of the read buffer in which it arrived.
 type forkMode bool
 
 const (
-	mayWait forkMode = true  // it would pin that buffer, and cannot be copied once it is shared
-	asItIs  forkMode = false // it leaves at once, is a stream, or has been copied with its batch
+	// mayWait copies the message. A queued share would otherwise pin the whole read buffer, and the message cannot be copied
+	// once it is shared.
+	mayWait forkMode = true
+	// asItIs makes no copy. It is for a message that leaves immediately, is streamed, or has already been copied with its
+	// batch.
+	asItIs forkMode = false
 )
 
 // fork turns the caller's reference to d, or its share of it, into n shares. Every fan-out goes through here.

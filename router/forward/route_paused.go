@@ -6,29 +6,34 @@ import (
 	"sluice/router/internal/forwarding/pending"
 )
 
-// While the settings of an address change, its receivers are away. Links with a target are stopped then.
-// An anonymous link serves other addresses too, so it postpones the messages for that one. They count on the
-// link like any that wait, and are resolved when the pause ends.
+// While an address is being reconfigured it is paused, and its receivers are absent. Incoming links that have the address as
+// their target are stopped meanwhile. An anonymous link cannot be stopped, because it serves other addresses too, so it
+// postpones only the messages for the paused address. These count against the link like any other waiting messages, and
+// their address is looked up when the pause ends.
 
-// pauses tells an anonymous link which addresses are changing.
+// pauses lets an anonymous link find out which addresses are paused.
 type pauses interface {
-	// Any reports whether an address is paused. It is cheap.
+	// Any reports whether any address is paused. It is cheap.
 	Any() bool
-	// Name returns the name under which the address of a message would be paused; empty if it cannot be.
+	// Name returns the name under which the address in a message's "to" field would be paused. It returns the empty string
+	// for an address that cannot be paused.
 	Name(to []byte) string
-	// Await returns where the messages of a link have to wait; nil if they need not.
+	// Await returns the queue in which the messages of a link for the named address must wait, or nil if they can be
+	// forwarded.
 	Await(name string, from *links.Receiver) *Postponed
 }
 
-// Postponed are the messages of one connection for one paused address, in the order of their arrival: another
-// router brings those of one sender on several links. They are guarded by the lock of the connection.
+// Postponed holds the messages of one connection for one paused address, in their order of arrival. There is a queue for
+// each connection rather than each link, because another router may bring the messages of one sender on several links. The
+// queue is guarded by the lock of Conn.
 type Postponed struct {
 	Conn  *transport.Conn
 	queue pending.Queue
 }
 
-// Resume forwards the messages, also those whose link has left. It calls forget first, under the same hold of
-// the connection's lock, so that later messages neither join them nor overtake them.
+// Resume forwards the postponed messages, including any whose link has detached. It first calls forget, which must
+// unregister q. Both happen under one hold of the connection's lock, so later messages can neither join the queue nor
+// overtake it.
 func (q *Postponed) Resume(forget func()) {
 	q.Conn.Do(func(*transport.Conn) {
 		forget()
@@ -36,7 +41,8 @@ func (q *Postponed) Resume(forget func()) {
 	})
 }
 
-// postpone takes messages for one address if that is paused, or if earlier ones still wait. Paused may be nil.
+// postpone queues a batch of messages, which all have the same address, if that address is paused or earlier messages for it
+// are still postponed. It reports whether it has taken the batch. The argument paused may be nil.
 func (n *Anonymous) postpone(r *links.Receiver, batch []*links.Delivery, paused pauses) bool {
 	if paused == nil || !paused.Any() {
 		return false

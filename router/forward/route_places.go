@@ -6,25 +6,27 @@ import (
 	"sluice/links"
 )
 
-// Places are the other routers at which messages to an address may arrive.
+// Places lists the other routers to which this router may forward the messages for an address, directly or through exchange
+// bindings, subscriptions or the fallback address.
 type Places struct {
-	Routers []string      // interior ones, sorted
-	Sides   []*links.Side // edge routers of this one
-	// Spreads says that an exchange of this router gives the messages other addresses.
+	Routers []string      // the interior routers that have receivers, sorted and without duplicates
+	Sides   []*links.Side // the edge connections of this router that have receivers
+	// Spreads is set if an exchange of this router forwards the messages to other addresses.
 	Spreads bool
 }
 
-// PlacesOf returns those of the phases of one address. Name is that of the address, which matters for
-// Topics.Unlinked.
+// PlacesOf returns the Places of an address, given the Address of each of its phases. The name is needed to find the
+// subscriptions when a phase is Topics.Unlinked, which represents all topics without links. PlacesOf locks each address in
+// turn, so the caller must hold no address lock.
 func PlacesOf(name string, phases []*Address) (p Places) {
 	sides := map[*links.Side]struct{}{}
 	for _, from := range phases {
 		p.Spreads = p.Spreads || from.Spreads()
 		for _, a := range append(from.feeds(name), from) {
 			la := a.lock()
-			for _, s := range la.dests.routers {
-				if s.isRemote() {
-					p.Routers = append(p.Routers, s.where.Routers...)
+			for _, dest := range la.dests.routers {
+				if dest.isRemote() {
+					p.Routers = append(p.Routers, dest.where.Routers...)
 				}
 			}
 			for side := range la.dests.sides.on {

@@ -7,37 +7,49 @@ import (
 	"sluice/router/internal/addressing/summary"
 )
 
-// alternatives are the filters of a destination behind which other routers have receivers. A message
-// goes there if one of them matches.
-type alternatives struct {
-	parts map[*summary.Compiled]struct{} // empty while the destination counts as one without filters
-	uses  map[string]alternative         // by key; the nil filter is one while the summary is incomplete
+// This file receives the filter summaries of other routers, and indexes them as conditions of the destinations that lead
+// there. A summary lists the filters of all receivers behind a router (filter_summary.go), and arrives in parts that can
+// change separately. It is incomplete if these receivers may want messages that none of its filters match, and the
+// destination then gets every message. That is always correct, because the last router applies each receiver's own filter.
 
-	replica summary.Replica // of an edge link; guarded by the lock of its connection
+// alternatives holds the filter summary of a destination that leads to other routers. A message goes to that destination if
+// any of the filters matches. Except for replica, the fields are guarded by the lock of the address.
+type alternatives struct {
+	parts map[*summary.Compiled]struct{} // the parts in use; empty while the destination counts as unfiltered
+	// uses holds the distinct filters of the parts, by Filter.Key. While the summary is incomplete, it also holds the nil
+	// filter, which matches every message.
+	uses map[string]alternative
+
+	replica summary.Replica // the summary as received on an edge link; guarded by the lock of the link's connection
 }
 
+// An alternative is one distinct filter of a summary.
 type alternative struct {
 	filter *filter.Filter
-	parts  int
+	parts  int // the number of parts that contain the filter
 }
 
-// maxEdgeCompiled bounds the memory of the filters that one edge link has told, in bytes.
+// maxEdgeCompiled limits the memory of the compiled summary of one edge link, in bytes.
 const maxEdgeCompiled = 64 << 20
 
-// fewParts is how many parts are cheaper to index again later than to keep while the summary is incomplete.
+// fewParts is the number of parts up to which a summary that becomes incomplete is removed from the index. For so few parts,
+// indexing them again later is cheaper than keeping them.
 const fewParts = 4
 
-// SetSummary takes the summary of the router at the other end of an edge link.
+// SetSummary replaces the filter summary of the router at the other end of an edge link. The caller holds the lock of the
+// link's connection.
 func (s *Destination) SetSummary(whole []byte, by *transport.Conn) {
 	s.replicate((*summary.Replica).Replace, whole, by)
 }
 
-// UpdateSummary takes a change of that summary.
+// UpdateSummary applies an incremental update to that summary, under the same lock.
 func (s *Destination) UpdateSummary(update []byte, by *transport.Conn) {
 	s.replicate((*summary.Replica).Apply, update, by)
 }
 
-// replicate compiles outside the lock of the address. Only the link's connection changes s.wants.
+// replicate calls apply to update the replica from an encoded summary, and then indexes the result and charges its memory.
+// The filters are compiled before the address is locked. Reading s.wants without that lock is safe, because only the link's
+// connection changes it.
 func (s *Destination) replicate(apply func(*summary.Replica, []byte, int), encoded []byte, by *transport.Conn) {
 	c, before := s.summaryCondition(), s.replicaBytes()
 	apply(&c.summary.replica, encoded, s.maxCompiled(before))
@@ -48,8 +60,9 @@ func (s *Destination) replicate(apply func(*summary.Replica, []byte, int), encod
 	s.charge(s.replicaBytes() - before)
 }
 
-// maxCompiled is how many bytes the summary of an edge link may take, which has so many now. Summaries only save
-// traffic, so they get no more once their connection has a quarter of its share, which is twice that of a client.
+// maxCompiled returns the number of bytes that the summary of an edge link may take, given that it takes has bytes at
+// present. Summaries only save traffic, so they get nothing while memory is short, and may not grow once their connection
+// uses a quarter of its memory quota. The quota of a router's connection is twice that of a client.
 func (s *Destination) maxCompiled(has int64) int {
 	h := s.Link().Conn().Holder()
 	switch memory := h.Pool(); {
@@ -62,7 +75,8 @@ func (s *Destination) maxCompiled(has int64) int {
 	}
 }
 
-// replicaBytes is the memory of what an edge link has told, whether it is applied or not. It is charged until Gone.
+// replicaBytes returns the memory of the summary that an edge link has sent, whether or not it is in the index. The link's
+// connection is charged with it until Gone is called.
 func (s *Destination) replicaBytes() int64 {
 	if s.wants == nil || s.wants.summary == nil {
 		return 0
@@ -70,16 +84,18 @@ func (s *Destination) replicaBytes() int64 {
 	return int64(s.wants.summary.replica.Bytes())
 }
 
-// SetFarSummary limits the destination behind hop to messages that match one of the parts, if they are complete.
+// SetFarSummary sets the filter summary of the remote destination behind the next hop. If the summary is complete and has
+// parts, that destination gets only messages that match a filter in one of them.
 func (a *Address) SetFarSummary(hop *links.Hop, parts []*summary.Compiled, complete bool) {
 	la := a.lock()
 	defer la.mu.Unlock()
-	if s := la.dests.behind(hop); s != nil && (len(parts) > 0 || s.wants != nil) {
-		s.setAlternatives(s.summaryCondition(), parts, complete, nil)
+	if dest := la.dests.behind(hop); dest != nil && (len(parts) > 0 || dest.wants != nil) {
+		dest.setAlternatives(dest.summaryCondition(), parts, complete, nil)
 	}
 }
 
-// summaryCondition returns the condition of s, or a new one. A summary overrides filters of the link itself.
+// summaryCondition returns the condition of s if that is a summary, and otherwise a new condition for a summary. A summary
+// thus replaces any filter of the link itself.
 func (s *Destination) summaryCondition() *condition {
 	if s.wants != nil && s.wants.summary != nil {
 		return s.wants
@@ -87,7 +103,9 @@ func (s *Destination) summaryCondition() *condition {
 	return &condition{summary: new(alternatives)}
 }
 
-// setAlternatives makes c the condition of s, and indexes only the filters that come or go.
+// setAlternatives makes c, with these parts, the condition of s. If s stays in the index with a summary, only the filters
+// that were added or removed are reindexed. At an address that is not multicast, the summary serves only to learn the filter
+// of a shared subscription. The caller holds the lock of the address.
 func (s *Destination) setAlternatives(c *condition, parts []*summary.Compiled, complete bool, by *transport.Conn) {
 	a := s.address.held()
 	if !a.multicasts() {
@@ -115,7 +133,8 @@ func (s *Destination) setAlternatives(c *condition, parts []*summary.Compiled, c
 	}
 }
 
-// set replaces the parts, and reports each filter that comes (n = 1) or goes (-1).
+// set replaces the parts, and calls report for each distinct filter that is added (n = 1) or removed (n = -1). If parts is
+// empty, it clears x without calling report.
 func (x *alternatives) set(parts []*summary.Compiled, complete bool, report func(f *filter.Filter, n int)) {
 	if len(parts) == 0 {
 		x.parts, x.uses = nil, nil
@@ -126,7 +145,7 @@ func (x *alternatives) set(parts []*summary.Compiled, complete bool, report func
 	}
 	gone := x.parts
 	x.parts = make(map[*summary.Compiled]struct{}, len(parts))
-	for _, p := range parts { // first, so that a filter in both the old and the new version of a part stays
+	for _, p := range parts { // add before removing, so that a filter in both versions of a part stays indexed
 		if _, had := gone[p]; !had {
 			for f := range p.Filters {
 				x.count(f, 1, report)
@@ -147,6 +166,7 @@ func (x *alternatives) set(parts []*summary.Compiled, complete bool, report func
 	}
 }
 
+// count adds n to the number of parts that contain f, and calls report if f is new or its count drops to zero.
 func (x *alternatives) count(f *filter.Filter, n int, report func(*filter.Filter, int)) {
 	u, had := x.uses[f.Key()]
 	if !had {
@@ -161,12 +181,13 @@ func (x *alternatives) count(f *filter.Filter, n int, report func(*filter.Filter
 	}
 }
 
-// plain reports whether s has no condition, or a summary that is not applied.
+// isUnfiltered reports whether s has no condition, or has a summary without any parts in use.
 func (s *Destination) plain() bool {
 	return s.wants == nil || s.wants.summary != nil && len(s.wants.summary.parts) == 0
 }
 
-// filters goes through the alternatives of s, which is not plain.
+// filters iterates over the filters of s: that of a receiver, or the alternatives of a summary. It may yield the nil filter.
+// It must not be called if s.isUnfiltered().
 func (s *Destination) filters(yield func(*filter.Filter) bool) {
 	if s.wants.summary == nil {
 		yield(s.wants.filter)
@@ -179,7 +200,7 @@ func (s *Destination) filters(yield func(*filter.Filter) bool) {
 	}
 }
 
-// asksFor reports whether s counts under this key of the demand.
+// asksFor reports whether s has a filter with this key of filterDemand.uses. An unfiltered destination has keyEverything.
 func (s *Destination) asksFor(key string) bool {
 	switch {
 	case s.plain():

@@ -6,27 +6,36 @@ import (
 	"sluice/router/internal/addressing/summary"
 )
 
-// A filterDemand counts who wants which filter, and divides the distinct ones into the parts of a summary.
+// This file keeps the data from which a router makes its filter summaries (filter_summary.go): the distinct filters in use,
+// with a reference count for each. A summary.Layout divides the filters into parts, so that a change resends only the
+// affected part. There are two kinds of summary. The summary for the mesh covers only the receivers that this router
+// announces. The summary for an edge link covers all destinations, except the one on that link's own edge connection.
+
+// A filterDemand counts the uses of each distinct filter. It is guarded by the lock of the address if it belongs to a
+// selection, and by Topics.mu if it belongs to a group of subscriptions.
 type filterDemand struct {
 	uses   map[string]filterUse         // by demandKey
-	all    summary.Layout               // for edge links
-	public summary.Layout               // for the mesh
-	bySide map[*links.Side]*Destination // the link over each edge connection
+	all    summary.Layout               // all filters, for the summaries of edge links
+	public summary.Layout               // the filters of announced receivers, for the summary of the mesh
+	bySide map[*links.Side]*Destination // the destination whose link is on each edge connection
 }
 
+// A filterUse counts the uses of one distinct filter.
 type filterUse struct {
-	all    int
-	public int // of them, those that this router announces to the mesh
+	all    int // the number of uses
+	public int // the number of uses by destinations that this router announces to the mesh
 
-	part, publicPart *summary.Part
+	part, publicPart *summary.Part // the parts of the layouts all and public that contain the filter, or nil
 }
 
-// Keys of demand that is in no part. No filter has them.
+// These keys stand for demand that a summary cannot express as a filter, and are in no part. They differ from the key of
+// every non-nil filter.
 const (
-	keyEverything = ""
-	keyUsesTime   = "time" // another router could get a different result
+	keyEverything = ""     // the destination wants every message
+	keyUsesTime   = "time" // the filter depends on the time, so another router could get a different result
 )
 
+// demandKey returns the key under which f, which may be nil, is counted.
 func demandKey(f *filter.Filter) string {
 	if f.UsesTime() {
 		return keyUsesTime
@@ -34,7 +43,8 @@ func demandKey(f *filter.Filter) string {
 	return f.Key()
 }
 
-// count counts a use of f that begins (n = 1) or ends (-1), and reports whether a summary may have changed.
+// count counts a use of f that begins (n = 1) or ends (n = -1), and reports whether a summary may have changed. The argument
+// public says whether the use is announced to the mesh.
 func (x *filterDemand) count(f *filter.Filter, public bool, n int) (changed bool) {
 	if x.uses == nil {
 		x.uses = map[string]filterUse{}
@@ -45,7 +55,8 @@ func (x *filterDemand) count(f *filter.Filter, public bool, n int) (changed bool
 	if u.all += n; public {
 		u.public += n
 	}
-	// The second use matters to the side of the first.
+	// For edge links, the second use of a filter matters too: if the first use is on an edge connection, the summary for
+	// that connection includes the filter only while there is another use.
 	forEdges, forMesh := min(before.all, u.all) < 2, (before.public == 0) != (u.public == 0)
 	inParts := key != keyEverything && key != keyUsesTime
 	if inParts && forEdges {
@@ -60,7 +71,8 @@ func (x *filterDemand) count(f *filter.Filter, public bool, n int) (changed bool
 	return forEdges || forMesh
 }
 
-// place returns the part of a key whose uses have changed. P is the one that it has had, or nil.
+// updatePart updates l after the number of uses of a key has changed, and returns the part that contains the key, or nil if
+// it is unused. The argument p is the key's previous part, or nil. If the key stays, its part is marked to be sent again.
 func place(l *summary.Layout, p *summary.Part, key string, uses int) *summary.Part {
 	switch {
 	case p == nil:
@@ -73,25 +85,26 @@ func place(l *summary.Layout, p *summary.Part, key string, uses int) *summary.Pa
 	return p
 }
 
-// track notes a destination that comes (n = 1) or goes (-1).
-func (x *filterDemand) track(s *Destination, n int) {
-	if n > 0 && s.side != nil && !s.isRemote() {
+// track updates bySide for a destination that is added (n = 1) or removed (n = -1).
+func (x *filterDemand) track(dest *Destination, n int) {
+	if n > 0 && dest.side != nil && !dest.isRemote() {
 		if x.bySide == nil {
 			x.bySide = map[*links.Side]*Destination{}
 		}
-		x.bySide[s.side] = s
-	} else if x.bySide[s.side] == s {
-		delete(x.bySide, s.side)
+		x.bySide[dest.side] = dest
+	} else if x.bySide[dest.side] == dest {
+		delete(x.bySide, dest.side)
 	}
 }
 
-// scanPublic includes what the receivers at this router and its edge routers want.
+// scanPublic adds to scan the filters of the receivers at this router and its edge routers.
 func (x *filterDemand) scanPublic(scan *summary.Scan) {
 	scanUnplaced(scan, func(key string) bool { return x.uses[key].public > 0 })
 	scan.Include(&x.public, nil)
 }
 
-// scanFor includes what is wanted of the messages from an edge connection, which do not go back there.
+// scanFor adds to scan the filters that apply to messages from the edge connection side. It omits filters that only the
+// destination on that connection uses, since messages do not go back there.
 func (x *filterDemand) scanFor(scan *summary.Scan, side *links.Side) {
 	own := x.bySide[side]
 	wanted := func(key string) bool {
@@ -102,6 +115,7 @@ func (x *filterDemand) scanFor(scan *summary.Scan, side *links.Side) {
 	scan.Include(&x.all, wanted)
 }
 
+// scanSpecialKeys records in scan whether there is demand under keyEverything or keyUsesTime, which no part contains.
 func scanUnplaced(scan *summary.Scan, wanted func(key string) bool) {
 	if wanted(keyEverything) {
 		scan.Everything()

@@ -6,11 +6,15 @@ import (
 	"sluice/router/internal/base/fairwork"
 )
 
-// An Evaluator runs the costly filters of a router, at the expense of the connections that own them. The zero value is ready.
+// An Evaluator runs the filter work of a router that is too costly to be done while a connection is being read. It runs that
+// work in turns, and charges each turn to the connection that owns the filters, so that connections share the CPU time
+// fairly. Work is measured in steps (filter_evaluation.go). An Evaluator is safe for concurrent use, and its zero value is
+// ready.
 type Evaluator struct{ work fairwork.Scheduler }
 
-// ChargeCompile counts the steps that a connection's reader has spent on compiling a filter. A client that exceeds the
-// budget of its read has to wait for a turn before more is read from it. X may be nil.
+// ChargeCompile charges c with the steps that were spent on compiling one of its filters. If a client has thereby used up
+// the budget for its current read, reading from it is throttled until the Evaluator gives it a turn. Connections of routers
+// are never throttled. The caller holds the lock of c. The receiver x may be nil.
 func (x *Evaluator) ChargeCompile(c *transport.Conn, steps int) {
 	h := c.Holder()
 	spendSteps(c, steps)

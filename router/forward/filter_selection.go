@@ -7,55 +7,62 @@ import (
 	"sluice/router/internal/addressing/filter"
 )
 
-// A selection indexes the destinations of an address by their filters. It exists while one of them
-// has a filter, and is guarded by the lock of the address.
+// This file indexes the destinations of an address by their filters, so that the destinations for a message can be found
+// without trying each in turn (filter_evaluation.go). A destination is either a local receiver, which has at most one
+// filter, or another router, whose filter summary lists the filters of the receivers behind it (filter_alternatives.go). The
+// memory of an indexed filter is charged to the connection of the destination's link.
+
+// A selection indexes all destinations of an address by their filters. It exists only while at least one of them has a
+// filter or no-local, and is guarded by the lock of the address.
 type selection struct {
 	filterIndex
-	demand    filterDemand
-	evaluated uint64 // messages
+	demand    filterDemand // the distinct filters, from which this router's summaries are made
+	evaluated uint64       // messages to which the filters have been applied
 }
 
-// A filterIndex has each destination in one of its parts. A copy is a snapshot.
+// A filterIndex holds each destination in exactly one of the sets filtered, plain and slow. The sets are immutable, so a
+// copy of the struct is a snapshot that can be used without the lock of the address.
 type filterIndex struct {
-	filtered, plain *filter.Set[*Destination]
-	slow            *filter.Set[*Destination] // in place of filtered for some (filter_slow.go)
-	slowDests       *filter.Set[*Destination] // these, once each and without filters
+	filtered, plain *filter.Set[*Destination] // destinations with a condition, and without one
+	slow            *filter.Set[*Destination] // destinations whose filters may be skipped (filter_slow.go)
+	slowDests       *filter.Set[*Destination] // the destinations in slow, each once and under the nil filter
 }
 
-// A condition says which messages a destination wants.
+// A condition says which messages a destination wants. It is guarded by the lock of the address, except for summary.replica.
 type condition struct {
-	filter  *filter.Filter // of a receiver; nil with no-local alone
-	summary *alternatives  // of other routers; nil for a receiver
-	noLocal bool
-	failed  bool // the filter was too costly, and the link is closing
-	slow    bool // its filters are in filterIndex.slow
+	filter  *filter.Filter // the filter of a receiver; nil if it has only no-local, or for a summary
+	summary *alternatives  // the filter summary of another router; nil for a receiver
+	noLocal bool           // the receiver wants no messages from its own connection
+	failed  bool           // the filter has exceeded its step limit, and the link is closing
+	slow    bool           // the filters are in filterIndex.slow
 
-	matched uint64
-	since   uint64 // selection.evaluated when the destination joined
+	matched uint64 // messages that a client's filter has matched since the destination was indexed
+	since   uint64 // the value of selection.evaluated when the destination was indexed
 }
 
-// indexBytes is about what a filter needs in a selection, besides its own size.
+// indexBytes is the approximate memory, in bytes, that a filter needs in a selection in addition to its own size.
 const indexBytes = 512
 
-// AppliesFilters reports whether receivers of the address may have filters.
+// AppliesFilters reports whether receivers of the address may have filters, which holds for multicast and reply addresses.
 func (a *Address) AppliesFilters() bool { return a.multicasts() || a.replies != nil }
 
-// NewFilteredSender is NewSender for a receiver that wants only some messages.
+// NewFilteredSender creates an outgoing link as NewSender does, for a receiver that may have asked for a filter or no-local.
 func (a *Address) NewFilteredSender(attach *frames.Attach, b links.Budgets, p *links.Peer, info links.Info, want filter.Request) *links.Sender {
-	s := a.newLink(attach, b, p, info)
+	dest := a.newLink(attach, b, p, info)
 	if want.Filter != nil || want.NoLocal {
-		s.wants = &condition{filter: want.Filter, noLocal: want.NoLocal}
+		dest.wants = &condition{filter: want.Filter, noLocal: want.NoLocal}
 	}
-	return s.Link()
+	return dest.Link()
 }
 
-// indexFilters enters s, which is among the destinations. Like unindexFilters, it reports whether a
-// summary may have changed, and is followed by filtersChanged.
-func (p *destinations) indexFilters(s *Destination) (changed bool) {
+// indexFilters adds dest, which must already be in p.list, to the selection. It creates the selection if dest is the first
+// destination with a condition. It reports whether a filter summary may have changed, and the caller must pass that on to
+// filtersChanged.
+func (p *destinations) indexFilters(dest *Destination) (changed bool) {
 	switch {
 	case p.selection != nil:
-		return p.selection.add(s)
-	case s.plain():
+		return p.selection.add(dest)
+	case dest.plain():
 		return false
 	}
 	p.selection = new(selection)
@@ -65,10 +72,13 @@ func (p *destinations) indexFilters(s *Destination) (changed bool) {
 	return true
 }
 
-func (p *destinations) unindexFilters(s *Destination) (changed bool) {
-	return p.selection != nil && p.selection.remove(s)
+// unindexFilters removes dest from the selection, if there is one. Its result is to be used like that of indexFilters.
+func (p *destinations) unindexFilters(dest *Destination) (changed bool) {
+	return p.selection != nil && p.selection.remove(dest)
 }
 
+// filtersChanged completes a change of the index. It notifies other routers if their summaries may have changed, which the
+// argument summary indicates, and discards the selection if no destination has a condition any more.
 func (a lockedAddress) filtersChanged(summary bool, by *transport.Conn) {
 	if summary || a.dests.selection == nil && len(a.dests.list) <= plainForAll {
 		a.summaryChanged(by)
@@ -81,53 +91,57 @@ func (a lockedAddress) filtersChanged(summary bool, by *transport.Conn) {
 	}
 }
 
-func (x *selection) add(s *Destination) (changed bool) {
-	if c := s.wants; c != nil {
+func (x *selection) add(dest *Destination) (changed bool) {
+	if c := dest.wants; c != nil {
 		c.since, c.matched = x.evaluated, 0
 	}
-	return x.countAll(s, 1)
+	return x.countAll(dest, 1)
 }
 
-func (x *selection) remove(s *Destination) (changed bool) {
-	changed = x.countAll(s, -1)
-	if c := s.wants; c != nil && c.slow {
-		c.slow, x.slowDests = false, x.slowDests.Without(nil, s)
+func (x *selection) remove(dest *Destination) (changed bool) {
+	changed = x.countAll(dest, -1)
+	if c := dest.wants; c != nil && c.slow {
+		c.slow, x.slowDests = false, x.slowDests.Without(nil, dest)
 	}
 	return changed
 }
 
-// countAll counts a destination that comes (n = 1) or goes (-1).
-func (x *selection) countAll(s *Destination, n int) (changed bool) {
-	x.demand.track(s, n)
-	if s.plain() {
-		x.plain = changeSet(x.plain, nil, s, n)
-		return x.demand.count(nil, s.announced(), n)
+// countAll adds (n = 1) or removes (n = -1) a destination with all its filters, and reports whether a summary may have
+// changed.
+func (x *selection) countAll(dest *Destination, n int) (changed bool) {
+	x.demand.track(dest, n)
+	if dest.plain() {
+		x.plain = changeSet(x.plain, nil, dest, n)
+		return x.demand.count(nil, dest.announced(), n)
 	}
-	for f := range s.filters {
-		changed = x.count(s, f, n) || changed
+	for f := range dest.filters {
+		changed = x.count(dest, f, n) || changed
 	}
 	return changed
 }
 
-// count is the same for one of its filters.
-func (x *selection) count(s *Destination, f *filter.Filter, n int) (changed bool) {
-	x.index(s, f, n)
+// count adds (n = 1) or removes (n = -1) one filter of dest in the index and the demand, and charges or refunds its memory.
+// It reports whether a summary may have changed.
+func (x *selection) count(dest *Destination, f *filter.Filter, n int) (changed bool) {
+	x.index(dest, f, n)
 	bytes := indexBytes
-	if s.wants.summary == nil { // else see replicaBytes
+	if dest.wants.summary == nil { // the filters of an edge link's summary are charged as part of replicaBytes
 		bytes += f.Size()
 	}
-	s.charge(int64(n * bytes))
-	return x.demand.count(f, s.announced(), n)
+	dest.charge(int64(n * bytes))
+	return x.demand.count(f, dest.announced(), n)
 }
 
-func (x *filterIndex) index(s *Destination, f *filter.Filter, n int) {
-	if s.wants.slow {
-		x.slow = changeSet(x.slow, f, s, n)
+// index adds (n = 1) or removes (n = -1) one filter of dest in the set that dest belongs to, slow or filtered.
+func (x *filterIndex) index(dest *Destination, f *filter.Filter, n int) {
+	if dest.wants.slow {
+		x.slow = changeSet(x.slow, f, dest, n)
 	} else {
-		x.filtered = changeSet(x.filtered, f, s, n)
+		x.filtered = changeSet(x.filtered, f, dest, n)
 	}
 }
 
+// changeSet returns set with the member s added under the filter f (n = 1), or removed (n = -1).
 func changeSet[T comparable](set *filter.Set[T], f *filter.Filter, s T, n int) *filter.Set[T] {
 	if n > 0 {
 		return set.With(f, s)
@@ -135,17 +149,19 @@ func changeSet[T comparable](set *filter.Set[T], f *filter.Filter, s T, n int) *
 	return set.Without(f, s)
 }
 
-// announced reports whether the mesh hears of s from this router.
+// announced reports whether this router announces s to the other routers of the mesh: it is a local link, and is not
+// private.
 func (s *Destination) announced() bool { return !s.isRemote() && !s.private }
 
-// charge counts the filters or the subscription of a link as memory of its connection.
+// charge adds bytes, which may be negative, to the memory that is charged to the connection of the destination's link. It is
+// used for filters and subscriptions, and does nothing for a destination without a link.
 func (s *Destination) charge(bytes int64) {
 	if l := s.Link(); l != nil && bytes != 0 {
 		l.Conn().Holder().Charge(bytes)
 	}
 }
 
-// A FilteredReceiver is what management shows of a receiver with a filter or no-local.
+// A FilteredReceiver describes a receiver with a filter or no-local, for management.
 type FilteredReceiver struct {
 	Link    *links.Sender
 	Filter  *filter.Filter
@@ -154,16 +170,16 @@ type FilteredReceiver struct {
 	Matched, Unmatched uint64
 }
 
-// FilteredReceivers lists those that are attached to this router.
+// FilteredReceivers lists the receivers of the address that are attached to this router and have a filter or no-local.
 func (a *Address) FilteredReceivers() (list []FilteredReceiver) {
 	la := a.lock()
 	defer la.mu.Unlock()
 	if la.dests.selection == nil {
 		return nil
 	}
-	for _, s := range la.dests.list {
-		if c := s.wants; c != nil && c.summary == nil {
-			list = append(list, FilteredReceiver{s.Link(), c.filter, c.noLocal, c.matched, la.dests.selection.evaluated - c.since - c.matched})
+	for _, dest := range la.dests.list {
+		if c := dest.wants; c != nil && c.summary == nil {
+			list = append(list, FilteredReceiver{dest.Link(), c.filter, c.noLocal, c.matched, la.dests.selection.evaluated - c.since - c.matched})
 		}
 	}
 	return list

@@ -9,34 +9,43 @@ import (
 	"sluice/buffers"
 )
 
-// A receiver whose filters keep a backlog waiting is a slow receiver. When the backlog exceeds the patience of the
-// address, the filters of the connections with the most steps become slow: they are left out for messages that have
-// waited for slowFilterDelay. A receiver misses these messages, like a shared subscription. A summary only saves
-// traffic, so its router gets them all, and no patience is needed for that.
+// This file keeps costly filters from delaying an address indefinitely. A receiver whose filters keep a filterBacklog
+// (filter_backlog.go) waiting is treated as a slow receiver. When the backlog exceeds the slow-receiver timeout of the
+// address (Treatment.Patience), the filters of the connections that take the most steps (units of filter work) are marked as
+// slow. A slow filter is skipped for messages that have waited for slowFilterDelay, and its receiver or shared subscription
+// misses these messages.
 //
-// The same holds for the filters of shared subscriptions where messages wait to be published (topic_publish_backlog.go).
+// The filter summary of another router only saves traffic. When it is skipped, that router gets all the messages, so a
+// summary can be marked as slow even if the address has no timeout.
 //
-// Filters stay slow until they have not been left out for as long as the patience.
+// The filters of shared subscriptions are marked and skipped in the same way when messages wait to be published
+// (topic_publish_backlog.go).
+//
+// Filters stay slow until they have not been skipped for the length of the timeout. The methods of filterBacklog in this
+// file need the lock of the address held.
 
 const (
+	// slowFilterDelay is how long a message must have waited before slow filters are skipped for it, in nanoseconds.
 	slowFilterDelay = int64(50 * time.Millisecond)
-	// backlogPatience is how long a backlog waits for summaries, and lasts before it is reported.
+	// backlogTimeout takes the place of the slow-receiver timeout at an address that has none. It is also how long a backlog
+	// must last before it is reported. It is in nanoseconds.
 	backlogPatience = int64(time.Second)
 )
 
-// A filterUsage is what a backlog knows of the causes of its steps.
+// A filterUsage holds a backlog's measurements of its delay, and of the connections that cause it. It is guarded by the lock
+// of the address. A sweep is the check that runs once a second, and times are values of clock.Now.
 type filterUsage struct {
-	lag       lag
-	messages  int   // decided since the last sweep
-	busySince int64 // the first sweep since the backlog was empty; 0 for none
-	skippedAt int64 // when slow filters were last left out
+	lag       lag   // detects that the backlog exceeds the timeout
+	messages  int   // messages evaluated since the last sweep
+	busySince int64 // the time of the first sweep since the backlog was last empty; 0 if there has been none
+	skippedAt int64 // when filters were last skipped or marked as slow
 
-	heaviest *Destination // one of the connection with the most steps; nil until a sweep has found it
-	guess    *Destination // what stands in for it until then
-	owners   int          // connections that have had steps then
+	heaviest *Destination // a destination of the connection with the most steps; nil until a sweep has found it
+	guess    *Destination // a destination with filters, which is used while heaviest is unknown
+	owners   int          // the number of connections whose filters had taken steps when heaviest was measured
 }
 
-// decided counts messages that leave the backlog.
+// decided counts the messages of e as they leave the backlog, and records the time if e has skipped slow filters.
 func (u *filterUsage) decided(e *evaluation, now int64) {
 	u.messages += e.decided()
 	if e.skipsSlow {
@@ -44,7 +53,7 @@ func (u *filterUsage) decided(e *evaluation, now int64) {
 	}
 }
 
-// hasSlow reports whether any filter of the address is slow. B may be nil.
+// hasSlow reports whether any filter of the address is marked as slow. The receiver b may be nil.
 func (b *filterBacklog) hasSlow() bool {
 	if b == nil {
 		return false
@@ -53,7 +62,8 @@ func (b *filterBacklog) hasSlow() bool {
 	return a.subscriber().isSlow() || a.dests.selection != nil && a.dests.selection.slowDests != nil
 }
 
-// owner is the connection that pays for the filters of s: that of the receiver, or one to the next router. It may be nil.
+// owner returns the connection that is charged for the filters of s: that of its link, or the first connection to its next
+// hop. It returns nil if there is no such connection.
 func (s *Destination) owner() *transport.Conn {
 	if l := s.Link(); l != nil {
 		return l.Conn()
@@ -66,11 +76,11 @@ func (s *Destination) owner() *transport.Conn {
 	return nil
 }
 
-// culprit returns a destination of the connection that causes the backlog; nil if there is none any more.
-// Until a sweep has measured that, any with filters will do.
+// culprit returns a destination of the connection that causes the backlog. Until a sweep has measured which connection that
+// is, it returns some destination with filters. It returns nil if none is left.
 func (b *filterBacklog) culprit() *Destination {
-	if s := b.measuredCulprit(); s != nil {
-		return s
+	if dest := b.measuredCulprit(); dest != nil {
+		return dest
 	}
 	a := b.a.held()
 	if u := &b.usage; u.guess == nil || !a.dests.has(u.guess) {
@@ -79,24 +89,26 @@ func (b *filterBacklog) culprit() *Destination {
 	return b.usage.guess
 }
 
-// measuredCulprit is culprit without the guess. The workers of a shared subscription all have its filter.
+// measuredCulprit returns a destination that is known to cause the backlog, or nil. A shared subscription needs no
+// measurement, because all its workers have the same filter.
 func (b *filterBacklog) measuredCulprit() *Destination {
 	a := b.a.held()
 	if a.subscriber().screens() {
 		return a.nearestWithFilters()
 	}
-	if s := b.usage.heaviest; s != nil && a.dests.has(s) {
-		return s
+	if dest := b.usage.heaviest; dest != nil && a.dests.has(dest) {
+		return dest
 	}
 	return nil
 }
 
-// nearestWithFilters returns a destination for which filters run, if possible at this router; nil if there is none.
+// nearestWithFilters returns a destination for which filters are evaluated, and prefers a local link. It returns nil if
+// there is none.
 func (a lockedAddress) nearestWithFilters() (found *Destination) {
-	for _, s := range a.dests.list {
-		if !s.plain() || a.subscriber().screens() {
-			found = s
-			if !s.isRemote() {
+	for _, dest := range a.dests.list {
+		if !dest.plain() || a.subscriber().screens() {
+			found = dest
+			if !dest.isRemote() {
 				break
 			}
 		}
@@ -104,16 +116,17 @@ func (a lockedAddress) nearestWithFilters() (found *Destination) {
 	return found
 }
 
-// payer is who is charged for the next turn.
+// payer returns the memory quota (Holder) that identifies the connection to be charged for the next turn: that of the
+// culprit, or else that of the next message's sender. The backlog must not be empty.
 func (b *filterBacklog) payer() *buffers.Holder {
-	if s := b.culprit(); s != nil && s.owner() != nil {
-		return s.owner().Holder()
+	if dest := b.culprit(); dest != nil && dest.owner() != nil {
+		return dest.owner().Holder()
 	}
 	return b.head().Holder()
 }
 
-// sweep applies the patience, and removes a backlog that is not needed any more. It is called under the lock of the
-// address. B may be nil.
+// sweep is called once a second. It marks filters as slow if the backlog has exceeded the timeout, clears marks that are no
+// longer needed, and removes the backlog from the address once it is idle and no filter is slow. The receiver b may be nil.
 func (b *filterBacklog) sweep(now int64) {
 	if b == nil {
 		return
@@ -125,13 +138,13 @@ func (b *filterBacklog) sweep(now int64) {
 	if b.len() > 0 && u.busySince == 0 {
 		u.busySince = now
 	}
-	patience, users := cmp.Or(a.Patience, backlogPatience), b.measure()
-	if u.lag.exceeds(patience, now, b.done, b.len()) {
-		b.slowDown(users, patience)
+	timeout, users := cmp.Or(a.Patience, backlogPatience), b.measure()
+	if u.lag.exceeds(timeout, now, b.done, b.len()) {
+		b.slowDown(users, timeout)
 		u.skippedAt = now
 	}
 	if b.hasSlow() {
-		b.restore(now-u.skippedAt > patience)
+		b.restore(now-u.skippedAt > timeout)
 	}
 	u.messages = 0
 	if !b.scheduled && !b.hasSlow() {
@@ -139,45 +152,50 @@ func (b *filterBacklog) sweep(now int64) {
 	}
 }
 
-// A filterUser is a connection, and the steps of its filters at one address or topic since they were last measured.
+// A filterUser holds the steps that the filters of one connection have taken at one address or topic since the last
+// measurement.
 type filterUser struct {
-	dest    *Destination // one of its destinations
+	dest    *Destination // one of the connection's destinations
 	steps   float64
-	filters int // that have taken them
+	filters int // the number of filters that have taken these steps
 }
 
-// filterUsers sums up steps by connection. The zero value is empty.
+// filterUsers adds up filter steps by connection. The zero value is empty.
 type filterUsers struct {
 	list  []filterUser
-	index map[*transport.Conn]int
+	index map[*transport.Conn]int // the position of each connection in list
 }
 
-func (u *filterUsers) add(s *Destination, steps float64) {
+// add attributes the steps of one filter to the connection of dest.
+func (u *filterUsers) add(dest *Destination, steps float64) {
 	if u.index == nil {
 		u.index = make(map[*transport.Conn]int)
 	}
-	i, known := u.index[s.owner()]
+	i, known := u.index[dest.owner()]
 	if !known {
-		i, u.index[s.owner()], u.list = len(u.list), len(u.list), append(u.list, filterUser{dest: s})
+		i, u.index[dest.owner()], u.list = len(u.list), len(u.list), append(u.list, filterUser{dest: dest})
 	}
 	u.list[i].steps += steps
 	u.list[i].filters++
 }
 
-// heaviestFirst is the last call.
+// heaviestFirst returns the users in descending order of steps. Sorting invalidates the index, so add must not be called
+// afterwards.
 func (u *filterUsers) heaviestFirst() []filterUser {
 	slices.SortFunc(u.list, func(p, q filterUser) int { return cmp.Compare(q.steps, p.steps) })
 	return u.list
 }
 
-// heavyUsers returns the first of the users, so many that the others need a quarter of the patience for the messages
-// that wait, and at most half of the steps. The steps were for the decided messages, and have taken the given time.
-func heavyUsers(users []filterUser, decided, waiting int, took, patience int64) map[*transport.Conn]filterUser {
+// heavyUsers chooses the connections whose filters are to be marked as slow. The users are sorted with the heaviest first,
+// and their steps were spent on decided messages during took nanoseconds. It takes users from the front until the remaining
+// users could evaluate the waiting messages in a quarter of the timeout, and account for at most half of all steps. It never
+// takes a user that needs no more than freeSteps for each message.
+func heavyUsers(users []filterUser, decided, waiting int, took, timeout int64) map[*transport.Conn]filterUser {
 	messages, steps := float64(max(decided, 1)), 0.0
 	for _, user := range users {
 		steps += user.steps
 	}
-	affordable := steps * min(messages*float64(patience)/float64(took)/float64(4*waiting), 0.5)
+	affordable := steps * min(messages*float64(timeout)/float64(took)/float64(4*waiting), 0.5)
 	heavy := make(map[*transport.Conn]filterUser)
 	for _, user := range users {
 		if steps <= affordable || user.steps <= freeSteps*messages {
@@ -188,7 +206,8 @@ func heavyUsers(users []filterUser, decided, waiting int, took, patience int64) 
 	return heavy
 }
 
-// measure returns the users whose filters are not slow, the heaviest first.
+// measure takes and resets the step counts of the filters that are not slow, and returns them by connection, the heaviest
+// first. It records the heaviest connection only while no filter is slow, since the real cause would otherwise be missing.
 func (b *filterBacklog) measure() []filterUser {
 	x := b.a.held().dests.selection
 	if x == nil {
@@ -203,8 +222,10 @@ func (b *filterBacklog) measure() []filterUser {
 	return users
 }
 
-// slowDown makes the filters of the heaviest users slow.
-func (b *filterBacklog) slowDown(users []filterUser, patience int64) {
+// slowDown marks filters as slow after the backlog has exceeded the timeout: the filter of a shared subscription if the
+// address has a slow-receiver timeout, or the skippable filters of the heaviest users of a multicast address. The filters of
+// a reply address are never marked.
+func (b *filterBacklog) slowDown(users []filterUser, timeout int64) {
 	a, u := b.a.held(), &b.usage
 	if a.subscriber().screens() {
 		a.subscriber().setSlow(a.Patience > 0)
@@ -213,10 +234,10 @@ func (b *filterBacklog) slowDown(users []filterUser, patience int64) {
 	if !a.multicasts() {
 		return
 	}
-	heavy := heavyUsers(users, u.messages, b.len(), int64(time.Second), patience)
-	for _, s := range a.dests.list {
-		if _, is := heavy[s.owner()]; is && !s.plain() && s.maySkipFilters() {
-			a.dests.selection.setSlow(s, true)
+	heavy := heavyUsers(users, u.messages, b.len(), int64(time.Second), timeout)
+	for _, dest := range a.dests.list {
+		if _, is := heavy[dest.owner()]; is && !dest.plain() && dest.maySkipFilters() {
+			a.dests.selection.setSlow(dest, true)
 		}
 	}
 	if len(heavy) > 0 && (u.heaviest == nil || !a.dests.has(u.heaviest)) {
@@ -224,9 +245,12 @@ func (b *filterBacklog) slowDown(users []filterUser, patience int64) {
 	}
 }
 
+// maySkipFilters reports whether the filters of s may be marked as slow: they are a summary, or the address has a
+// slow-receiver timeout.
 func (s *Destination) maySkipFilters() bool { return s.wants.summary != nil || s.address.Patience > 0 }
 
-// restore ends the slowness of all filters, or of those to which the patience does not apply any more.
+// restore clears the slow mark of every filter if all is set. Otherwise it clears only the marks that require a
+// slow-receiver timeout, if the address no longer has one.
 func (b *filterBacklog) restore(all bool) {
 	a := b.a.held()
 	if a.subscriber().isSlow() && (all || a.Patience == 0) {
@@ -235,45 +259,46 @@ func (b *filterBacklog) restore(all bool) {
 	if a.dests.selection == nil {
 		return
 	}
-	for _, s := range a.dests.selection.slowDests.AppendUnfiltered(nil) {
-		if all || !s.maySkipFilters() {
-			a.dests.selection.setSlow(s, false)
+	for _, dest := range a.dests.selection.slowDests.AppendUnfiltered(nil) {
+		if all || !dest.maySkipFilters() {
+			a.dests.selection.setSlow(dest, false)
 		}
 	}
 }
 
-// setSlow moves the filters of s to the other part of the index.
-func (x *filterIndex) setSlow(s *Destination, slow bool) {
-	if s.wants.slow == slow {
+// setSlow moves the filters of dest from the set filtered to the set slow, or back.
+func (x *filterIndex) setSlow(dest *Destination, slow bool) {
+	if dest.wants.slow == slow {
 		return
 	}
-	for f := range s.filters {
-		x.index(s, f, -1)
+	for f := range dest.filters {
+		x.index(dest, f, -1)
 	}
-	s.wants.slow = slow
-	for f := range s.filters {
-		x.index(s, f, 1)
+	dest.wants.slow = slow
+	for f := range dest.filters {
+		x.index(dest, f, 1)
 	}
 	if slow {
-		x.slowDests = x.slowDests.With(nil, s)
+		x.slowDests = x.slowDests.With(nil, dest)
 	} else {
-		x.slowDests = x.slowDests.Without(nil, s)
+		x.slowDests = x.slowDests.Without(nil, dest)
 	}
 }
 
-// skipSlow deals with the destinations whose filters have been left out.
+// skipSlow handles the destinations whose slow filters e has skipped. A router with a summary gets all the messages. A
+// receiver misses them, and they are counted as unevaluated losses.
 func (e *evaluation) skipSlow(a lockedAddress) {
 	e.scratch = e.slowDests.AppendUnfiltered(e.scratch[:0])
 	before := e.skipped
-	for _, s := range e.scratch {
+	for _, dest := range e.scratch {
 		switch {
-		case s.wants.summary != nil:
-			e.always = append(e.always, s)
-		case a.dests.has(s):
-			if s.lag == nil {
-				s.lag = new(lag)
+		case dest.wants.summary != nil:
+			e.always = append(e.always, dest)
+		case a.dests.has(dest):
+			if dest.lag == nil {
+				dest.lag = new(lag)
 			}
-			s.lag.missed += uint64(e.decided())
+			dest.lag.missed += uint64(e.decided())
 			e.skipped++
 		}
 	}
@@ -282,7 +307,8 @@ func (e *evaluation) skipSlow(a lockedAddress) {
 	}
 }
 
-// skip ends the first n claimed messages, for which the filter of a shared subscription has been left out.
+// skip drops the first n claimed messages, for which the slow filter of a shared subscription has been skipped. A message
+// that came from a router with other workers may be returned there instead (see skipCause).
 func (b *filterBacklog) skip(n int, by *transport.Conn) {
 	a, s := b.a.held(), b.a.subscriber()
 	for range n {
@@ -296,11 +322,11 @@ func (b *filterBacklog) skip(n int, by *transport.Conn) {
 	b.afterDrops(by)
 }
 
-// isSlow reports whether the filter of a shared subscription is. S may be nil.
+// isSlow reports whether the filter of a shared subscription is marked as slow. It needs no lock, and s may be nil.
 func (s *subscriber) isSlow() bool { return s != nil && s.slow.Load() }
 
-// setSlow moves the filter of a shared subscription to the other part of its group's index. Like countSkipped, it is
-// called under the lock of the address.
+// setSlow sets or clears the slow mark of a shared subscription's filter, and moves the filter to the corresponding set of
+// its group. The caller holds the lock of the address, and setSlow takes Topics.mu.
 func (s *subscriber) setSlow(slow bool) {
 	s.countSkipped()
 	t := s.a.topic
@@ -316,8 +342,9 @@ func (s *subscriber) setSlow(slow bool) {
 	}
 }
 
-// countSkipped counts the messages that have been published without the slow filter of a shared subscription, and
-// reports whether there were any. S may be nil.
+// countSkipped counts as dropped the messages for which publishers have skipped the subscription's slow filter since the
+// last call, and reports whether there were any. The caller holds the lock of the address, but not Topics.mu. The receiver s
+// may be nil.
 func (s *subscriber) countSkipped() bool {
 	if !s.isSlow() {
 		return false
@@ -337,16 +364,18 @@ func (s *subscriber) countSkipped() bool {
 
 // A FilterBacklog describes an address whose filters do not keep up with its messages.
 type FilterBacklog struct {
-	// Owner is the connection whose filters take the most steps. Remote says that it leads to another router.
+	// Owner is the connection whose filters take the most steps. Remote is set if it leads to another router.
 	Owner  *transport.Conn
 	Remote bool
 	// Others is the number of other connections whose filters take steps.
 	Others int
-	// Skipped says that messages pass without the filters. Receivers miss them, but the router of a Summary gets all.
+	// Skipped is set if the filters are marked as slow, so that delayed messages are not evaluated. Summary is set if they
+	// are the filter summary of another router. That router then gets all such messages, whereas a receiver misses them.
 	Skipped, Summary bool
 }
 
-// FilterBacklog reports whether messages have waited for filters for a second at the time now, or pass without them.
+// FilterBacklog describes the address's filter backlog. The result is reports whether there is a backlog worth reporting: at
+// the time now it has lasted for a second or has slow filters, and a connection that owns filters is known.
 func (a *Address) FilterBacklog(now int64) (f FilterBacklog, is bool) {
 	la := a.lock()
 	defer la.mu.Unlock()
@@ -354,12 +383,12 @@ func (a *Address) FilterBacklog(now int64) (f FilterBacklog, is bool) {
 	if b == nil || !b.hasSlow() && (b.usage.busySince == 0 || now-b.usage.busySince < backlogPatience) {
 		return f, false
 	}
-	s := b.culprit()
-	if s == nil || s.owner() == nil {
+	dest := b.culprit()
+	if dest == nil || dest.owner() == nil {
 		return f, false
 	}
 	return FilterBacklog{
-		Owner: s.owner(), Remote: !s.isClient(), Others: max(b.usage.owners-1, 0),
-		Skipped: la.subscriber().isSlow() || s.wants != nil && s.wants.slow, Summary: la.multicasts() && !s.isClient(),
+		Owner: dest.owner(), Remote: !dest.isClient(), Others: max(b.usage.owners-1, 0),
+		Skipped: la.subscriber().isSlow() || dest.wants != nil && dest.wants.slow, Summary: la.multicasts() && !dest.isClient(),
 	}, true
 }

@@ -6,17 +6,23 @@ import (
 	"sluice/router/internal/addressing/summary"
 )
 
-// A summary is the OR of the filters of all receivers behind a router. Other routers apply it before
-// they send, so unwanted messages stay at their ingress. Without one they send everything, which is
-// always correct: the last router decides. This file tells summaries, and filter_alternatives.go takes them.
+// A filter summary is the OR of the filters of all receivers behind a router. Other routers apply it before they send, so
+// that unwanted messages stay at their ingress router. Without a summary they send every message, which is always correct,
+// because the last router applies each receiver's own filter.
+//
+// This file produces the summaries of an address, for the mesh and for each incoming link of an edge connection. A
+// summary.Scan collects the filters under the lock of the address, which the exported methods take. When the filters change,
+// the links and the mesh are only notified, and fetch the new summary later. Summaries from other routers are handled in
+// filter_alternatives.go.
 
-// maxWholeEdgeSummary bounds the encoded bytes for an edge link that takes no parts.
+// maxWholeEdgeSummary limits the encoded size, in bytes, of the summary for an edge link whose peer needs it in one piece.
 const maxWholeEdgeSummary = 8 << 10
 
-// wantsAll reports whether messages are needed here that no destination selects.
+// wantsAll reports whether the address needs every message regardless of its receivers' filters, because it has an exchange.
 func (a lockedAddress) wantsAll() bool { return a.Spreads() }
 
-// ScanSummary includes the filters of the receivers at this router and its edge routers.
+// ScanSummary adds to scan the address's summary for the mesh: the filters of the receivers at this router and its edge
+// routers.
 func (a *Address) ScanSummary(scan *summary.Scan) {
 	la := a.lock()
 	defer la.mu.Unlock()
@@ -30,14 +36,17 @@ func (a *Address) ScanSummary(scan *summary.Scan) {
 	}
 }
 
-// Summary returns the same in one piece; nil if there is none. Filtered says that all these receivers have filters.
+// Summary returns the summary for the mesh, encoded in one piece of at most maxBytes, or nil if there is no such summary.
+// The result filtered says that there are receivers, and that all of them have filters.
 func (a *Address) Summary(maxBytes int) (encoded []byte, filtered bool) {
 	scan := new(summary.Tracker).Scan(maxBytes)
 	a.ScanSummary(scan)
 	return scan.Whole(maxBytes), scan.Filtered()
 }
 
-// SummaryFor implements links.Summarizer. It leaves out the receivers on the link's own side.
+// SummaryFor implements links.Summarizer. It returns the summary for the edge link r in one piece, and leaves out the
+// receivers behind the link's own edge connection. It returns nil, which asks for every message, if a subscription to the
+// topic wants messages from that connection.
 func (a *Address) SummaryFor(r *links.Receiver, maxBytes int) []byte {
 	la := a.lock()
 	defer la.mu.Unlock()
@@ -49,7 +58,8 @@ func (a *Address) SummaryFor(r *links.Receiver, maxBytes int) []byte {
 	return scan.Whole(min(maxBytes, maxWholeEdgeSummary))
 }
 
-// SummaryFeed is SummaryFor in parts. For a topic it includes what the subscriptions want.
+// SummaryFeed returns a function that produces the summary for the edge link r as a series of incremental updates. Unlike
+// SummaryFor, it includes the filters of a topic's subscriptions. The function must be called with no address lock held.
 func (a *Address) SummaryFeed(r *links.Receiver) links.SummaryFeed {
 	tracker := new(summary.Tracker)
 	return func(maxBytes, budget int) (update []byte, told int, more bool) {
@@ -72,7 +82,7 @@ func (a *Address) SummaryFeed(r *links.Receiver) links.SummaryFeed {
 	}
 }
 
-// scanFor includes what the destinations want of the messages from side.
+// scanFor adds to scan the filters that the destinations apply to messages from the edge connection side.
 func (a lockedAddress) scanFor(scan *summary.Scan, side *links.Side) {
 	switch list := a.dests.list; {
 	case a.subscriber().tellsFilter():
@@ -86,15 +96,17 @@ func (a lockedAddress) scanFor(scan *summary.Scan, side *links.Side) {
 	}
 }
 
-// plainForAll is the number of destinations without filters that want everything from every side.
+// plainForAll is the number of unfiltered destinations from which an address wants every message from every edge connection.
+// A single destination does not suffice, since it may be behind the connection in question.
 const plainForAll = 2
 
-// hasSummary reports whether edge links may have heard of filters for the address.
+// hasSummary reports whether edge links may have been sent a summary with filters for the address.
 func (a lockedAddress) hasSummary() bool {
 	return a.multicasts() && a.dests.selection != nil || a.isTopic() && a.topic.summarized || a.subscriber().tellsFilter()
 }
 
-// summaryChanged notifies the edge links and the mesh, which ask for their summaries later.
+// summaryChanged notifies the edge links and the mesh that the summary may have changed. For a wildcard subscription, it
+// also notifies the edge links of the matching topics.
 func (a lockedAddress) summaryChanged(by *transport.Conn) {
 	if a.isWildcard() {
 		a.subscriber().selectorsChanged(by)
@@ -110,6 +122,8 @@ func (a lockedAddress) summaryChanged(by *transport.Conn) {
 	}
 }
 
+// sendSummary makes the incoming link r send its current summary, if its peer applies summaries and there may be one to
+// send.
 func (a lockedAddress) sendSummary(r *links.Receiver, by *transport.Conn) {
 	if r.TakesSummary() && (a.hasSummary() || r.Peer().FilterParts && a.topic.subscribed(r.Peer().Side)) {
 		r.SummaryChanged(by)

@@ -6,24 +6,28 @@ import (
 	"sluice/links"
 )
 
-// A fanOutLoad counts the messages of a multicast address, which wait in several queues at once.
+// A fanOutLoad does the watermark accounting of a multicast address. There a message waits in the queues of several
+// destinations at once, each of which has a share of it, but the message must count only once. The maps are guarded by the
+// lock of the address.
 type fanOutLoad struct {
 	streams streamLoad
-	shared  map[*links.Delivery]sharedWeight
-	blocked map[*links.Receiver]struct{} // of edge connections, which wait for a queue to empty
+	shared  map[*links.Delivery]sharedWeight // the queued deliveries that may have entries in several queues
+	blocked map[*links.Receiver]struct{}     // incoming edge links that get no credit until a queue empties
 }
 
-// A streamLoad counts the streams of an address towards its marks, until their copies are done with.
+// A streamLoad counts the streamed messages of an address, and their bytes, towards its watermarks until their outgoing
+// deliveries no longer need them. It needs no lock.
 type streamLoad struct{ messages, bytes atomic.Int64 }
 
-// A sharedWeight is what a delivery counts that has entries in several queues.
+// A sharedWeight records how many queue entries refer to a delivery, and how many bytes the delivery is charged.
 type sharedWeight struct {
 	entries int32
 	bytes   uint32
 }
 
-// chargeShare reports whether e is the first share of its delivery to come, or the last to go. F is nil if
-// e can have no siblings.
+// chargeShare records that the share e enters a queue (sign = 1) or leaves it (sign = -1). It returns the bytes of the
+// delivery, and reports whether the totals must change, which is so for the first share to enter and the last to leave. f
+// may be nil if e has no siblings.
 func (f *fanOutLoad) chargeShare(e *entry, sign int) (bytes uint32, counts bool) {
 	if !e.siblings {
 		return e.bytes, true
@@ -44,7 +48,8 @@ func (f *fanOutLoad) chargeShare(e *entry, sign int) (bytes uint32, counts bool)
 	return weight.bytes, !known || weight.entries == 0
 }
 
-// queueEmptied has the blocked links ask for credit again.
+// queueEmptied is called when the queue of a destination becomes empty. It notifies the blocked links, so that they ask for
+// credit again.
 func (f *fanOutLoad) queueEmptied() {
 	if len(f.blocked) == 0 {
 		return
@@ -55,7 +60,7 @@ func (f *fanOutLoad) queueEmptied() {
 	clear(f.blocked)
 }
 
-// forget is for a link that has ended. F may be nil.
+// forget removes an incoming link that has ended from the blocked links. f may be nil.
 func (f *fanOutLoad) forget(r *links.Receiver) {
 	if f != nil {
 		delete(f.blocked, r)

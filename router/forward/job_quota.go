@@ -6,26 +6,30 @@ import (
 	"sluice/router/internal/forwarding/leftover"
 )
 
-// Receivers whose unsettled messages have reached their quota (links/job_retained.go).
+// An address with redelivery keeps each message until its receiver has settled it. The bytes that are kept for one receiver
+// have a quota, which follows the free memory (links/job_retained.go). A receiver at its quota gets no more messages,
+// whatever its credit. This file keeps that credit out of the address's total meanwhile, and lists such receivers for
+// diagnostics. Destination.atQuota is guarded by the lock of the address.
 
-// sweepQuotas finds receivers that have reached their quota, and offers messages to those whose quota may have
-// grown with the free memory. It reports whether there are any.
+// sweepQuotas updates the quota state of all receivers, and offers messages again to those whose quota may have grown with
+// the free memory. It reports whether it has done either for any receiver, in which case the caller matches the queues.
 func (a lockedAddress) sweepQuotas() (found bool) {
 	if !a.Redeliver && a.retained.Load() == 0 {
 		return false
 	}
-	for _, s := range a.dests.list {
-		found = s.checkQuota(nil) || found
-		if bytes, full := s.Kept(); a.waits.count > 0 && bytes >= leftover.MinHighBytes && !full && s.credit() > 0 {
-			a.dests.offer(s)
+	for _, dest := range a.dests.list {
+		found = dest.checkQuota(nil) || found
+		if bytes, full := dest.Kept(); a.waits.count > 0 && bytes >= leftover.MinHighBytes && !full && dest.credit() > 0 {
+			a.dests.offer(dest)
 			found = true
 		}
 	}
 	return found
 }
 
-// checkQuota sets the credit of a receiver aside while it is at its quota, and reports whether that has changed.
-// Other routers would otherwise send messages for it that their own receivers could take.
+// checkQuota sets the credit of a local receiver aside while it is at its quota, restores it afterwards, and reports whether
+// the state has changed. Other routers would otherwise send messages for this receiver that their own receivers could take.
+// It is called under the lock of the address.
 func (s *Destination) checkQuota(by *transport.Conn) (changed bool) {
 	_, full := s.Kept()
 	full = full && !s.isRemote() && s.AwaitRoom()
@@ -44,13 +48,13 @@ func (s *Destination) checkQuota(by *transport.Conn) (changed bool) {
 	return true
 }
 
-// A FullReceiver has credit, and gets no messages until it settles some.
+// A FullReceiver is a receiver that has credit, but gets no messages until it settles some, because it is at its quota.
 type FullReceiver struct {
 	Link  *links.Sender // nil for the receivers at another interior router
-	Bytes int64
+	Bytes int64         // kept for its unsettled messages
 }
 
-// FullReceivers returns those that keep messages of the address waiting.
+// FullReceivers returns the receivers that are at their quota, if messages wait for the address here or at other routers.
 func (a *Address) FullReceivers() (list []FullReceiver) {
 	if a.retained.Load() == 0 {
 		return nil
@@ -60,9 +64,9 @@ func (a *Address) FullReceivers() (list []FullReceiver) {
 	if la.waits.count == 0 && la.remote.wanted() == 0 {
 		return nil
 	}
-	for _, s := range la.dests.list {
-		if bytes, full := s.Kept(); full && (s.isRemote() || s.credit() > 0) {
-			list = append(list, FullReceiver{s.Link(), bytes})
+	for _, dest := range la.dests.list {
+		if bytes, full := dest.Kept(); full && (dest.isRemote() || dest.credit() > 0) {
+			list = append(list, FullReceiver{dest.Link(), bytes})
 		}
 	}
 	return list

@@ -5,10 +5,17 @@ import (
 	"sluice/router/internal/forwarding/leftover"
 )
 
-// StalledReceivers calls f for each receiver's link here that has stopped taking messages, with the bytes that wait for
-// it. A link has stopped if its socket is full, or if a message that arrived before the given time still waits for it.
-// What waits for filters counts for the connection whose filters take the most steps. Upstream is what else the
-// address's senders have in memory, in their sessions. F is called under the lock of the address.
+// When the router runs short of memory, the cause is often a receiver that has stopped, although the waiting messages are
+// charged to their senders. This file attributes that memory to the connections of the receivers, so that package live can
+// name or close the connection that is responsible. Times are by clock.Now.
+
+// StalledReceivers calls f for each local outgoing link that has stopped taking messages, with its connection and the bytes
+// that wait for it. A link has stopped if its socket is full, or if a message that arrived before the given time still waits
+// for it. Queues that all destinations share are divided evenly among them. Messages that wait for filters are attributed to
+// the connection whose filters take the most steps.
+//
+// upstream is the number of further bytes that the address's senders have buffered in their sessions. f is called under the
+// lock of the address.
 func (a *Address) StalledReceivers(before, upstream int64, f func(c *transport.Conn, bytes int64)) {
 	la := a.lock()
 	defer la.mu.Unlock()
@@ -21,21 +28,22 @@ func (a *Address) StalledReceivers(before, upstream int64, f func(c *transport.C
 		bytes, old := q.backlog(before)
 		common, commonOld = common+bytes, commonOld || old
 	}
-	for _, s := range la.dests.list {
-		link := s.Link()
+	for _, dest := range la.dests.list {
+		link := dest.Link()
 		if link == nil {
 			continue
 		}
-		bytes, old := s.queue.backlog(before)
+		bytes, old := dest.queue.backlog(before)
 		if old || commonOld || link.Conn().Blocked.Load() {
-			kept, _ := s.Kept()
-			f(link.Conn(), bytes+common/int64(len(la.dests.list))+s.Outgoing()+kept)
+			kept, _ := dest.Kept()
+			f(link.Conn(), bytes+common/int64(len(la.dests.list))+dest.Outgoing()+kept)
 		}
 	}
 }
 
-// stalledBy returns the connection for whose filters messages wait that arrived before the given time, and the memory
-// of the backlog; nil if there is none. B may be nil.
+// stalledBy returns the connection whose filters delay the backlog, and the memory of the backlog, if it holds a message
+// that arrived before the given time. Otherwise, or if no such connection is known, it returns nil. b may be nil. It is
+// called under the lock of the address.
 func (b *filterBacklog) stalledBy(before int64) (c *transport.Conn, bytes int64) {
 	if b.len() == 0 {
 		return nil, 0
@@ -48,8 +56,8 @@ func (b *filterBacklog) stalledBy(before int64) (c *transport.Conn, bytes int64)
 	return nil, 0
 }
 
-// StalledByFilters calls f for each connection whose filters keep messages from being published since before the given
-// time, with the bytes of those. It is called under no lock.
+// StalledByFilters calls f for each connection whose filters have kept messages from being published since before the given
+// time, with the memory of those messages in bytes. It is called under no lock.
 func (t *Topics) StalledByFilters(before int64, f func(c *transport.Conn, bytes int64)) {
 	for _, b := range t.allBacklogs() {
 		if s := b.heaviest.Load(); s != nil && s.owner() != nil && b.since < before {
@@ -58,7 +66,8 @@ func (t *Topics) StalledByFilters(before int64, f func(c *transport.Conn, bytes 
 	}
 }
 
-// backlog returns the memory of what waits in q, which may be nil, and whether some of that arrived before the given time.
+// backlog returns the memory of the messages in q, in bytes, and reports whether any of them arrived before the given time.
+// q may be nil.
 func (q *queue) backlog(before int64) (bytes int64, old bool) {
 	if q.len() == 0 {
 		return 0, false

@@ -5,21 +5,26 @@ import (
 	"time"
 )
 
-// A stream keeps its worker for as long as its sender or its slowest receiver likes. The patience of a shared subscription
-// does not run meanwhile, wherever its messages wait. The worker's interior router sees the stream, also on its way to an
-// edge router, and sends a notice with each grant, and at each sweep, to the routers that ask it for credit.
+// A streamed message (one that is forwarded before it is complete) occupies a worker of a shared subscription for as long as
+// its sender or its slowest receiver takes. That is not the worker's fault, so the subscription's slow-receiver timeout
+// (slow_receivers.go) does not run meanwhile, at whichever router its messages wait.
+//
+// The worker's interior router sees the streamed message, also if the worker is at one of its edge routers. It sends a
+// notice with each credit grant, and at each sweep, to the routers that ask it for credit. Everything here runs under the
+// lock of the subscription's address.
 
-// busyWorkers is what a shared subscription knows of such workers. It is guarded by the lock of the address.
+// busyWorkers records whether a shared subscription has workers that are occupied by a streamed message.
 type busyWorkers struct {
-	here  bool  // at the last sweep, this router or one of its edge routers had one
-	until int64 // when the last notice of another router expires
+	here  bool  // at the last sweep, this router or one of its edge routers had such a worker
+	until int64 // when the last notice from another router expires, by clock.Now
 }
 
-// noticeLifetime is the interval of sweeps (sweepInterval in package router), with a margin for routers that sweep at
-// the same moment. The patience takes another sweep to run out, so a single notice may be later still.
+// noticeLifetime is the interval of sweeps (sweepInterval in package router), with a margin for routers that sweep at the
+// same moment. The timeout takes another sweep to run out, so a single notice may arrive later still without harm.
 const noticeLifetime = int64(1250 * time.Millisecond)
 
-// sweepStreaming reports whether a worker at any router is busy with a stream. Clients are those at this one.
+// sweepStreaming updates s.busy, repeats the notice to other routers, and reports whether a worker at any router is occupied
+// by a streamed message. clients lists the local workers that are in the middle of one.
 func (s *subscriber) sweepStreaming(now int64, clients []*Destination) bool {
 	a, relayed := s.a.held(), false
 	s.busy.here = slices.ContainsFunc(clients, func(w *Destination) bool { return !w.lag.isSkipped() })
@@ -34,12 +39,12 @@ func (s *subscriber) sweepStreaming(now int64, clients []*Destination) bool {
 	return s.busy.here || relayed || now < s.busy.until
 }
 
-// announcesStreaming reports whether other routers get notices. S may be nil.
+// announcesStreaming reports whether credit grants to other routers carry the notice. s may be nil.
 func (s *subscriber) announcesStreaming() bool {
 	return s != nil && s.busy.here && s.a.Patience > 0 && !s.isSkipped()
 }
 
-// hearStreaming takes the notice of another router. S may be nil.
+// handleStreamingNotice records a notice from another router. s may be nil.
 func (s *subscriber) hearStreaming(now int64) {
 	if s != nil {
 		s.busy.until = now + noticeLifetime

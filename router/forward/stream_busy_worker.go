@@ -7,11 +7,14 @@ import (
 	"sluice/links"
 )
 
-// A worker that is in the middle of a slow stream can take nothing else, whatever its credit. Where workers at
-// other routers compete, its credit is set aside until that message ends. Messages then stay at their routers,
-// or go back there, as for any worker without credit.
+// A worker (a receiver of a balanced or closest address) that is in the middle of a message which arrives slowly can take
+// nothing else, whatever its credit. If workers at other routers compete for the messages, this worker is marked as
+// occupied, and its credit is set aside until that message ends. Other messages then stay at their routers, or go back
+// there, as they do for any worker without credit.
+//
+// The state is Destination.midStream. Everything here but isRouter needs the lock of the address.
 
-// occupiedSweeps is how many sweeps in a row must find a worker in the middle of a stream.
+// occupiedSweeps is how many consecutive sweeps must find a worker in the middle of a message before it counts as occupied.
 const occupiedSweeps = 2
 
 func (s *Destination) occupied() bool { return s.midStream >= occupiedSweeps }
@@ -22,18 +25,18 @@ func (anycast) sweepStreams(a lockedAddress) (changed bool, blocked []*links.Sen
 		return false, nil
 	}
 	contested := a.contested(nil)
-	for _, s := range a.dests.list {
-		was, sweeps := s.occupied(), uint8(0)
-		if contested && s.isClient() && s.AwaitComplete() {
-			sweeps = min(s.midStream+1, occupiedSweeps)
+	for _, dest := range a.dests.list {
+		was, sweeps := dest.occupied(), uint8(0)
+		if contested && dest.isClient() && dest.AwaitComplete() {
+			sweeps = min(dest.midStream+1, occupiedSweeps)
 		}
-		s.setMidStream(sweeps)
-		changed = changed || was != s.occupied()
+		dest.setMidStream(sweeps)
+		changed = changed || was != dest.occupied()
 	}
 	return changed, a.dests.partial()
 }
 
-// checkOccupied is for a worker whose link has room.
+// checkOccupied is called when the link of s has room. If the incomplete message has ended, it restores the credit of s.
 func (s *Destination) checkOccupied(by *transport.Conn) {
 	if s.midStream == 0 || s.AwaitComplete() {
 		return
@@ -45,6 +48,8 @@ func (s *Destination) checkOccupied(by *transport.Conn) {
 	}
 }
 
+// setMidStream sets the number of consecutive sweeps that have found s in the middle of a message, and updates the address's
+// total of credit.
 func (s *Destination) setMidStream(sweeps uint8) {
 	if sweeps == s.midStream {
 		return
@@ -57,7 +62,8 @@ func (s *Destination) setMidStream(sweeps uint8) {
 	}
 }
 
-// contested reports whether workers at other routers may take what is in q; with nil, any messages.
+// contested reports whether workers at other routers may take the messages in q. If q is nil, it reports whether they may
+// take any messages of the address.
 func (a lockedAddress) contested(q *queue) bool {
 	shared := a.remote.sourcesHaveOthers()
 	if q != nil {
@@ -67,4 +73,5 @@ func (a lockedAddress) contested(q *queue) bool {
 		len(a.dests.list) > 1 && slices.ContainsFunc(a.dests.list, (*Destination).isRouter)
 }
 
+// isRouter reports whether s leads to another router: over an edge connection, through a next hop, or to a peer router.
 func (s *Destination) isRouter() bool { return !s.isClient() }

@@ -1,15 +1,18 @@
 package forward
 
-// What addresses contribute to the order between routers (links/stream_pipeline.go).
+// Routers send streamed messages (incomplete or very large ones) to each other on separate stream links, and other messages
+// on shared links. links/stream_pipeline.go keeps the messages of one sender in order across those links. This file has the
+// two things that it needs from addresses.
 
-// onStreamLink reports whether the batch has come on a stream link. Its outcomes then have to wait for
-// the branches of an exchange: they let the sender's next message take another link.
+// onStreamLink reports whether the batch has arrived on a stream link from a sluice router. If it goes to an exchange, its
+// outcomes then have to wait for those of all bindings, because an outcome lets the sender's next message take another link.
 func (p *dispatcher) onStreamLink() bool {
 	n, ok := p.origin.(*Anonymous)
 	return ok && n.Stream && p.r.Peer().MeshCredit
 }
 
-// StallTimeout is how long a message may wait for a stream link. A published one has the timeout of its topic.
+// StallTimeout returns how long a message may wait for a stream link, in nanoseconds. A message that was published to a
+// topic has the timeout of that topic. It is called without the lock of the address.
 func (s addressed) StallTimeout(topic string) int64 {
 	a := s.address
 	if topic != "" && a.subscriber() != nil && a.topic.Treatment != nil {

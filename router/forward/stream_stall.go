@@ -8,8 +8,17 @@ import (
 	"sluice/links"
 )
 
-// uploading tells whether abortStalled has anything to look at. The destinations of an idle address
-// are not touched.
+// A message that is forwarded before it is complete (a streamed message, or upload) blocks its outgoing links until its
+// sender finishes it. This file aborts such a message when it has made no progress for the stall timeout
+// (Treatment.StallTimeout) and other messages may be waiting for it. It also frees a service from a large reply that its
+// client does not read.
+//
+// The periodic sweep drives all of this. The state of such a message is guarded by the lock of its sender's connection,
+// which must not be taken under the lock of the address. So a sweep collects its candidates under the lock of the address,
+// releases that, and then visits the connections. Times and durations are in nanoseconds.
+
+// uploading reports whether the address may have an incomplete message, so that abortStalled has to run. It clears
+// senders.streamed once no message is left. The destinations are examined only while that flag is set.
 func (a lockedAddress) uploading() bool {
 	if a.senders.streamed {
 		a.senders.streamed = a.waits.count > 0 || a.streams != nil ||
@@ -18,11 +27,11 @@ func (a lockedAddress) uploading() bool {
 	return a.senders.streamed
 }
 
-// watchesStalls tells whether messages of the address may have a stall timeout. At a subscription they
-// have that of their topic.
+// watchesStalls reports whether messages of the address may have a stall timeout. At a subscription they have the timeout of
+// their topic.
 func (a lockedAddress) watchesStalls() bool { return a.StallTimeout > 0 || a.subscriber() != nil }
 
-// setStallTimeout gives a stream the timeout of its topic, whichever subscriptions it goes to.
+// setStallTimeout gives an incomplete message the stall timeout of its topic, whichever subscriptions it goes to.
 func (t *Topics) setStallTimeout(u links.Upload, topic string) {
 	if t.Treatment != nil {
 		u.SetStallTimeout(t.stallTimeout(topic))
@@ -33,11 +42,11 @@ func (t *Topics) stallTimeout(topic string) int64 {
 	return t.Treatment(topicAddress(topic)).StallTimeout
 }
 
-// abortStalled aborts half-sent messages that have made no progress for StallTimeout while others wait
-// for their receivers. It is called under no lock.
+// abortStalled aborts the half-sent messages that have made no progress for the stall timeout, while other messages wait for
+// their receivers. It is called under no lock.
 func (a *Address) abortStalled(now int64) {
 	if a.multicasts() {
-		return // see sweepStreams
+		return // Address.sweepStreams handles these
 	}
 	if a.replies != nil {
 		a.releaseBlockedReplies(now)
@@ -61,24 +70,27 @@ func (a *Address) abortStalled(now int64) {
 	}
 }
 
-// awaited tells whether messages wait for any of the destinations, here or at other routers.
+// hasWaitingMessages reports whether messages wait for any of the destinations, here or at other routers.
 func (a lockedAddress) awaited() bool {
 	return a.waits.count > 0 || a.waits.edges.pending() > 0 || a.remote.expects()
 }
 
-// stallTimeout is called under no lock of the address.
+// stallTimeout returns the stall timeout of the address. It takes the lock of the address.
 func (a *Address) stallTimeout() int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.StallTimeout
 }
 
+// abortIfStalled aborts u if it has exceeded its stall timeout. It is called under the lock of the sender's connection.
 func (a *Address) abortIfStalled(u links.Upload, now int64) {
 	if timeout := u.StallTimeout(a.stallTimeout()); timeout > 0 && u.AbortIfStalled(now, timeout) {
 		a.reportAbort(u)
 	}
 }
 
+// reportAbort notifies Hooks.Stalled that u was aborted. For a subscription it names the source rather than the hidden
+// address.
 func (a *Address) reportAbort(u links.Upload) {
 	name := knownName(a.Key)
 	if s := a.subscriber(); s != nil {
@@ -89,8 +101,9 @@ func (a *Address) reportAbort(u links.Upload) {
 	}
 }
 
-// sweepStreams applies the deadlines of the incomplete messages that fork, and forgets those that have ended.
-// It is called under no lock.
+// sweepStreams applies the deadlines of the incomplete messages that have several destinations (stream_order.go), and
+// forgets those that have ended. It also finds and recalls the stranded ones, which have their sequence number but no
+// worker, and discards x when it is empty. It is called under no lock.
 func (a *Address) sweepStreams(x *streams, now int64) {
 	la := a.lock()
 	list, blocks, timeout := slices.Collect(maps.Values(x.uploads)), la.blocksOthers(), la.StallTimeout
@@ -105,7 +118,8 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 				ended = append(ended, u)
 				return
 			}
-			// Usually a worker begins it within a round trip, so it counts from the second sweep on.
+			// A worker usually begins the message within a round trip, so it counts as stranded only from the second sweep
+			// on.
 			before := u.wasStranded
 			u.wasStranded = !a.multicasts() && u.Stranded(a)
 			if u.wasStranded && before {
@@ -130,18 +144,20 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 	la.recallStranded(nil)
 }
 
-// blocksOthers reports whether messages may wait behind a stream that forks. This router cannot tell whether
-// they do at others, and assumes so. At a receiver of a balanced address, abortStalled knows.
+// blocksOthers reports whether other messages may be waiting behind a streamed message that has several destinations. This
+// router cannot know that for other routers, and assumes so. For the local receivers of a balanced or closest address,
+// abortStalled makes that decision instead.
 func (a lockedAddress) blocksOthers() bool {
 	if a.dests.selective > 0 || !a.multicasts() {
 		return a.dests.selective > 0
 	}
 	messages, _ := a.waits.load()
-	return messages > 1 || slices.ContainsFunc(a.dests.list, func(s *Destination) bool { return s.Pending() > 0 })
+	return messages > 1 || slices.ContainsFunc(a.dests.list, func(dest *Destination) bool { return dest.Pending() > 0 })
 }
 
-// releaseBlockedReplies frees the links of services from large replies that the client does not take. Its
-// next ones are released at once for a while, or each would block the service as long.
+// releaseBlockedReplies releases the large replies that the client has not taken for the stall timeout, which frees the
+// links of the services that send them. The client's next large replies are released at once for the same period, or each
+// would block a service as long.
 func (a *Address) releaseBlockedReplies(now int64) {
 	r := a.replies
 	timeout := a.stallTimeout()
@@ -153,10 +169,12 @@ func (a *Address) releaseBlockedReplies(now int64) {
 	})
 }
 
-// uploads are messages that were incomplete when they came. They are guarded by the lock of the address.
+// uploads holds, for each incoming link, a message that was incomplete when it arrived. It is guarded by the lock of the
+// address.
 type uploads = map[*links.Receiver]links.Upload
 
-// eachUpload calls f under the lock of each one's connection, and forgets those that have ended.
+// eachUpload calls f for each upload, under the lock of its sender's connection, and forgets the uploads that have ended. It
+// is called under no lock.
 func (a *Address) eachUpload(all *uploads, f func(links.Upload)) {
 	a.mu.Lock()
 	list := slices.Collect(maps.Values(*all))

@@ -117,8 +117,8 @@ func (c *Connection) decideTo(to []byte) (renamed string, refusal *amqp.Error) {
 }
 
 // checkUserID decides whether the peer may send a message with the given user-id, which is nil if it is unknown. The routed
-// flag says that the message takes a link route. On such a link, an edge router may name other users, because only it knows
-// the users of its clients.
+// flag says that the message takes a link route. On such a link, only an edge router knows the users of its clients, so it
+// may name other users unless its group explicitly forbids that (access.Rights.EdgeProxy).
 func (c *Connection) checkUserID(id []byte, routed bool) *amqp.Error {
 	action := access.NameUser
 	if routed && c.peer.Class() == links.EdgeUplink {

@@ -27,8 +27,8 @@ func (c *Client) charge(r *Request, a *forward.Address) *amqp.Error {
 		r.Endpoint.OnGone(release)
 		return nil
 	}
-	// The links of an edge router must not use up its connection's memory share for messages, or even its clients with few
-	// links would wait forever. So their bytes are reserved instead of charged.
+	// The links of an edge router must not use up its connection's memory share for messages, or even its clients that hold
+	// little memory would wait forever. So the bytes of these links are reserved instead of charged.
 	holder, bytes := r.Endpoint.Conn().Holder(), claim.Cost[quota.SubscriptionBytes] // the address charges these
 	holder.Charge(-bytes)
 	holder.Reserve(bytes)

@@ -29,8 +29,8 @@ type remoteReply struct {
 	timer  transport.Timer
 }
 
-// withReplyWait returns the forwarder for a link with the target text. That is a remoteReply that wraps to if text is a
-// reply address at another router, and otherwise to itself.
+// withReplyWait returns the forwarder for a link whose target is text. If text is a reply address at another router and the
+// peer is not private, the Address is wrapped in a remoteReply. Otherwise the Address itself is returned.
 func (c *Client) withReplyWait(to *forward.Address, text string) links.Forwarder {
 	name := address.Parse(text, c.router.Identity)
 	remote := name.Class == address.Router || name.Class == address.Edge || name == address.Uplink

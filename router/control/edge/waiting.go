@@ -124,8 +124,8 @@ type weightedProxy struct {
 	weight int64
 }
 
-// lightest returns up to probeSize waiting proxies with the lowest weight, which is the quota usage of a proxy's lightest
-// client.
+// lightest returns up to probeSize waiting proxies with the lowest weight, which is the memory quota held by the
+// client that holds the least among a proxy's clients.
 func (e *Engine) lightest() (list []weightedProxy) {
 	for _, p := range e.waiting.queue {
 		if e.weight != nil && e.waits(p) {

@@ -151,7 +151,7 @@ const (
 type decision struct {
 	current *x509.Certificate // the certificate that is returned again, unless issue is set
 	issue   bool
-	joining bool // the site redeems its invitation
+	joining bool // the site or client joins for the first time
 	next    bool // the certificate is from the next CA
 }
 
@@ -184,7 +184,7 @@ func (d Dir) decide(r *record, t trust, q *request) (v decision, err error) {
 			return v, d.damaged(registryFile, err)
 		}
 	}
-	v.issue = untilDue(v.current, issuer) <= 0 // if it is not due, the request is repeated because the response was lost
+	v.issue = untilDue(v.current, issuer) <= 0 // otherwise v.current is returned again, in case a response was lost
 	return v, nil
 }
 

@@ -59,7 +59,8 @@ func (e entry) revokedBy(l *crl) entry {
 }
 
 // mergeEntries combines two entries with the same name. If they are for different sites, the later site stays, and loser is
-// the serial number of the other. The result changed reports whether merged has taken anything newer from theirs.
+// the serial number of the other. The result changed reports whether merged has taken a later site, a later time of
+// revocation or later settings from theirs. A change of State alone does not set it.
 func mergeEntries(ours, theirs entry, legacy bool) (merged entry, loser string, changed bool) {
 	same := ours.Serial == theirs.Serial && (ours.Serial != "" || ours.State == theirs.State)
 	switch {

@@ -144,7 +144,7 @@ func (l *crl) unlisted(c *x509.Certificate) bool {
 	case l.legacy || !validRole(role) || !namesIssuer(c, l.ca) || l.serials[serialOf(c)]:
 		return false
 	case e == nil:
-		return l.next == nil // during a rotation, the CA's old key may have leaked
+		return l.next == nil // the reason for a rotation may be that the key that signed c has leaked
 	case e.supersedes(c):
 		return true
 	}

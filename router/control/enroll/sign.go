@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// sign answers a certificate request at the CA. It uses the cache, and locks and reads the directory only if it has to issue
-// a new certificate.
+// sign answers a certificate request at the CA. As long as the cache is current, it locks and reads the directory only if it
+// has to issue a new certificate.
 func (m *Member) sign(q *request, from string) (response message, err error) {
 	c, name := m.cached(), q.csr.Subject.CommonName
 	if c.err != nil {

@@ -23,7 +23,7 @@ func (e *Engine) settled() bool {
 }
 
 // treeCopies is how many of several links to a neighbour get a delta. It is more than one because the loss of one such link
-// is not a change of the topology, and so causes no flooding.
+// normally is not a change of the topology, and so does not bring forward the RA that would reveal a lost delta.
 const treeCopies = 2
 
 // sendAlongTree sends a delta to the neighbours that follow this router on the tree of its origin. It returns false, and does

@@ -9,9 +9,8 @@ import (
 	"sluice/router/internal/forwarding/election"
 )
 
-// announceCandidacy is the callback for election.Board.Announce. It starts or stops announcing a candidacy (this router's
-// election state for a singleActive address). Like the announcement key, these keys have a treatment that no client can
-// cause.
+// announceCandidacy is the callback for election.Board.Announce. It starts or stops announcing a candidacy (a router's
+// election state for a singleActive address). These keys are announced with mesh.TreatmentFlood, which no client can cause.
 func (n *Network) announceCandidacy(key string, on bool) {
 	n.mu.Lock()
 	if on {

@@ -18,7 +18,7 @@ import (
 // are concerned.
 
 // A router declares that it answers confirmation requests by announcing the key confirmsPrefix + "ROUTER", in the same way
-// as the announcement key.
+// as it declares that it gives credit (the constant announcement in partners.go).
 const confirmsPrefix = wire.KeyConfirmer
 
 // inquiries holds the callbacks that wait for confirmation by other interior routers, by the address that their clients send
@@ -32,9 +32,10 @@ type confirmations struct {
 	number  int64
 }
 
-// Confirm calls done once this router's subscriptions are in force at every router that messages to the address to reach, or
-// at all routers if to is empty. It leaves out the edge connection asker, which may be nil. It returns false, and never
-// calls done, if the messages go to no other router. The caller must not hold the lock of an address.
+// Confirm calls done once this router's subscriptions are in force at every router that messages to the given address can
+// reach, or at all routers if to is empty. It leaves out asker, the connection of the edge router that asks, which may be
+// nil. It returns false, and never calls done, if the messages go to no other router. The caller must not hold the lock of
+// an address.
 func (n *Network) Confirm(to string, asker *links.Side, done func()) (waits bool) {
 	places := n.places(to)
 	if places.Spreads {

@@ -74,7 +74,7 @@ func (n *Network) reportTotals() {
 	n.ledger.SetSmallMesh(n.engine.HasSmallRouters())
 }
 
-// summariesLimit is maxAnnouncedBytes plus a reserve for clients that have few addresses.
+// summariesLimit is maxAnnouncedBytes plus a reserve for light clients, whose summaries need few bytes in total.
 const summariesLimit = maxAnnouncedBytes * 8 / 7
 
 // summaryFits reports whether the summary of an address may take the given bytes in addition to the bytes of the other

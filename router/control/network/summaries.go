@@ -19,8 +19,8 @@ import (
 )
 
 // While all its receivers of a multicast address have filters, a router announces a summary of these filters as mobile keys
-// of the form summaryPrefix + "ROUTER/CODE/KEY". Routers that do not know such keys see addresses that have no senders. Like
-// the announcement key, they have a treatment that no client can cause.
+// of the form summaryPrefix + "ROUTER/CODE/KEY". Routers that do not know such keys see addresses that have no senders. The
+// keys are announced with mesh.TreatmentFlood, which no client can cause.
 //
 // A summary that fits into one key has its base64 encoding as CODE. A longer summary has a key for each part and, while it
 // is complete, a key with the number of parts. Releases that do not support parts cannot read these keys, and so send every

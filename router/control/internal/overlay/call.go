@@ -65,7 +65,7 @@ func (cs *calls) take(c *call) (answers []frame) {
 	return answers
 }
 
-// call sends f, and calls each for up to count answers of up to limit bytes, until the peer ends the call.
+// call sends f, and passes up to count answers of up to limit bytes to the function each, until the peer ends the call.
 func (l *link) call(ctx context.Context, f frame, count, limit int, each func(frame)) error {
 	c := &call{limit: limit, allowed: count, arrived: make(chan struct{}, 1)}
 	f.Call = l.calls.open(c)

@@ -6,25 +6,36 @@ import (
 	"sluice/amqp/transport"
 )
 
-// Where the copies of shares come from, and how long they stay. A copy is listed in Delivery.copies if it has
-// to hear when the sender settles. Other copies are loose, and are recycled as soon as they are over.
+// This file allocates and recycles the Copy objects (outgoing deliveries) of a complete message that has been split into
+// shares, one for each destination (fanout.go). There are three kinds of copies:
+//
+//   - A loose copy belongs to a delivery that was already settled when the copy was made. It is not listed in
+//     Delivery.copies, and is recycled as soon as it ends.
+//   - A copy of an unsettled delivery is listed in Delivery.copies, so that it can be notified if the sender settles. In a
+//     narrow fan-out (fewer than wideFanOut shares) it stays listed until the delivery ends.
+//   - In a wide fan-out of a single message, each copy is charged to the sender's connection separately, and a listed copy
+//     is normally removed from the list and recycled as soon as it ends.
+//
+// Delivery.copies is guarded by Delivery.mu, with the one exception that newShareCopy explains.
 
-// A copyStock has the unused copies of one narrow fan-out. It costs one visit to a pool instead of one
-// for each copy.
+// A copyStock holds the unused copies of one narrow fan-out, so that the delivery accesses a sync.Pool once instead of once
+// for each copy. While it belongs to a delivery, it is guarded by the lock of the delivery's address.
 type copyStock struct{ free []*Copy }
 
 var stockPool = sync.Pool{New: func() any { return new(copyStock) }}
 
-// shareCopy returns an empty copy for a share of a complete message. With unlisted, the caller lists it
-// once it is filled in.
+// newShareCopy returns an empty copy for a share of a complete message. If unlisted is true, the caller must pass the copy
+// to listCopy after filling it in. The caller holds the lock of the address that binds the share, and the lock of by unless
+// that is nil.
 func (d *Delivery) shareCopy(by *transport.Conn) (c *Copy, unlisted bool) {
-	// All others who read the list hold the lock of the sender's connection, or that of the only address.
+	// Every other reader of d.copies holds the lock of the sender's connection or the lock of d.address, the delivery's only
+	// address. A caller that holds both can therefore append to the list without d.mu.
 	alone := d.address != nil && by != nil && by == d.session.Conn()
 	wide, loose := d.n == 1 && d.wide(), d.Settled()
 	if alone && (wide || len(d.copies) == 0) {
 		d.from.countCopies(d, by)
 	}
-	if d.address != nil && !wide && !loose { // its lock guards the stock
+	if d.address != nil && !wide && !loose { // the lock of d.address guards the stock
 		if c = d.fromStock(); alone {
 			d.copies = append(d.copies, c)
 		}
@@ -37,16 +48,18 @@ func (d *Delivery) shareCopy(by *transport.Conn) (c *Copy, unlisted bool) {
 	return c, !loose
 }
 
+// listCopy adds c to d.copies, and records its index for unlistCopy.
 func (d *Delivery) list(c *Copy) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c.slot, d.copies = int32(len(d.copies)), append(d.copies, c)
 }
 
+// takeFromStock returns an empty copy from the delivery's stock, or from copyPool if the stock is empty.
 func (d *Delivery) fromStock() *Copy {
 	if d.stock == nil {
 		d.stock = stockPool.Get().(*copyStock)
-		if free := d.stock.free; len(free) > d.Shares() { // the sender is not charged for more
+		if free := d.stock.free; len(free) > d.Shares() { // the sender is charged for only one copy per share
 			clear(free[d.Shares():])
 			d.stock.free = free[:d.Shares()]
 		}
@@ -60,7 +73,7 @@ func (d *Delivery) fromStock() *Copy {
 	return c
 }
 
-// recycleCopies is for the end of the delivery.
+// recycleCopies recycles all listed copies and the stock. It is called when the last reference to the delivery is released.
 func (d *Delivery) recycleCopies() {
 	for i, c := range d.copies {
 		d.copies[i] = nil
@@ -80,8 +93,8 @@ func (d *Delivery) recycleCopies() {
 	}
 }
 
-// free recycles a copy of a share that is over. Those of a narrow fan-out that are listed stay until
-// the delivery ends, which saves a lock.
+// free recycles the copy of a share when that copy has ended. Listed copies of a narrow fan-out are left for recycleCopies,
+// which saves taking d.mu for each of them.
 func (d *Delivery) free(c *Copy) {
 	if c.wide {
 		d.from.holder().Charge(-copyBytes)
@@ -92,6 +105,8 @@ func (d *Delivery) free(c *Copy) {
 	}
 }
 
+// unlistCopy removes c from d.copies, and reports whether it has done so. It does not once a settlement by the sender has
+// been posted to the copies, because an event in a connection's inbox may still refer to c.
 func (d *Delivery) unlist(c *Copy) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -7,18 +7,28 @@ import (
 	"sluice/amqp/transport"
 )
 
-// A stream gets all its copies at once, because each of them has to be charged as the message grows, and
-// has to hold the sender. Links do not bound how many such copies they have, so the address counts
-// the message towards its marks until the last copy is done with (Address.Spread).
+// This file fans out a streamed message: a message that is forwarded before it is complete, or a very large one. Other
+// messages get a Copy (an outgoing delivery) only when a destination is ready for it (fanout.go). A streamed message gets
+// all its copies at once, because each copy must be charged for new bytes as they arrive, and must be able to pause the
+// incoming link.
+//
+// An outgoing link does not limit how many such copies wait for it. The address therefore counts the message towards its own
+// watermarks, from RoutedDestination.CountStream until Address.Spread. Spread is called once, when every copy has been
+// written or dropped and the copies on stream links to next hops have their outcomes.
+//
+// In this file, by is the connection whose lock the caller holds; it may be nil.
+
+// streamCopies is the fan-out state of a streamed message. Its fields are written under Delivery.mu, except for open.
 type streamCopies struct {
-	open   atomic.Int32 // copies for which the address counts the message
-	counts bool         // it has begun to; guarded by Delivery.mu
+	open   atomic.Int32 // number of copies for whose sake the address still counts the message
+	counts bool         // the address has begun to count the message
 	made   bool         // BindAll has been called
-	away   bool         // one of the copies goes to another router (Copy.streamsAway)
-	bytes  int64        // that it counts; -1 when it does so no more. Guarded by Delivery.mu.
+	away   bool         // at least one copy goes to a next hop on a stream link (Copy.streamsAway)
+	bytes  int64        // bytes that the address counts for the message; -1 after the counting has ended
 }
 
-// Copy makes one of the copies of a stream, for BindAll. It returns nil if there is no way now.
+// Copy creates the copy of the streamed message d for this Outlet (egress queue), to be passed to BindAll. It returns nil if
+// no link to the next router is available now.
 func (o *Outlet) Copy(d *Delivery, by *transport.Conn) *Copy {
 	s := o.route(d, by)
 	if s == nil {
@@ -31,7 +41,9 @@ func (o *Outlet) Copy(d *Delivery, by *transport.Conn) *Copy {
 	return c
 }
 
-// park notes that the copy of a stream is in the hands of its address, until unpark.
+// park records that the copy waits at its address and is in no link's queue, until unpark is called. Only a copy for the
+// outlet's own link is counted: its bytes may keep the outlet over its high watermark although the link has nothing to send
+// (Outlet.starving).
 func (c *Copy) park() {
 	if c.parked = c.to == c.outlet.link; c.parked {
 		c.outlet.parked.Add(1)
@@ -45,8 +57,9 @@ func (c *Copy) unpark() {
 	}
 }
 
-// BindAll forks a stream into n copies, which may have any number of nil among them. It takes the caller's
-// reference, and is called under the lock of the sender's connection.
+// BindAll forks a streamed message into n shares, and gives one to each copy. The slice holds exactly n copies, and any
+// number of nil entries, which are skipped. BindAll takes over the caller's reference to d. The caller holds the lock of the
+// sender's connection.
 func (d *Delivery) BindAll(copies []*Copy, n int, by *transport.Conn) {
 	d.Fork(n, false)
 	d.from.countCopies(d, by)
@@ -69,8 +82,10 @@ func (d *Delivery) BindAll(copies []*Copy, n int, by *transport.Conn) {
 	d.tellBound(by)
 }
 
-// countStream has the address count a stream that has its copies. It does not while the stream awaits its order,
-// or it could withhold the credit that another one needs for its first round.
+// countStream makes the address count the message towards its watermarks. It does nothing before BindAll, or if the counting
+// has begun or ended already. It is not called while the routers are still agreeing on the message's order
+// (stream_order.go): the address could otherwise withhold the credit that another streamed message needs for the first round
+// of that agreement.
 func (d *Delivery) countStream() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -82,8 +97,8 @@ func (d *Delivery) countStream() {
 	}
 }
 
-// Replace returns a copy of a stream that takes the place of c, which has come back because its
-// link has gone; nil if there is no way now.
+// Replace returns a new copy of a streamed message in place of c, which has come back unsent because its link has ended. It
+// returns nil, and leaves c unchanged, if no other link is available now or the state of c allows no replacement.
 func (o *Outlet) Replace(c *Copy, by *transport.Conn) *Copy {
 	if !c.allows(replaced) {
 		return nil
@@ -93,9 +108,9 @@ func (o *Outlet) Replace(c *Copy, by *transport.Conn) *Copy {
 	if n == nil {
 		return nil
 	}
-	// The caller has the lock of the address, and looks for room by itself.
+	// The caller holds the lock of the address and checks for room itself, so the address must not be notified.
 	o.starved.Store(false)
-	// The share of c belongs to the new one.
+	// The new copy takes over the share of c.
 	c.step(replaced)
 	c.unpark()
 	c.uncharge(by)
@@ -107,14 +122,14 @@ func (o *Outlet) Replace(c *Copy, by *transport.Conn) *Copy {
 	return n
 }
 
-// Forget drops a copy that is in no queue.
+// Forget ends, with the given outcome, a copy that is not in the queue of any link.
 func (c *Copy) Forget(by *transport.Conn, outcome messaging.DeliveryState) {
 	c.unpark()
 	c.end(by, forgotten, &outcome)
 }
 
-// grow adds n bytes to those that the address counts. It returns false, and does not, if the address
-// does not count the message. It is called under Delivery.mu.
+// grow adds n newly arrived bytes to the size that the address counts, and reports whether it has done so. It does nothing
+// if the address is not counting the message. The caller holds Delivery.mu.
 func (st *streamCopies) grow(n int64) bool {
 	if !st.counts || st.bytes < 0 {
 		return false
@@ -123,11 +138,12 @@ func (st *streamCopies) grow(n int64) bool {
 	return true
 }
 
-// streamsAway tells whether the next router may hold much of the message after it has
-// been written.
+// streamsAway reports whether the copy goes to a next hop on a stream link. That router may buffer much of the message after
+// it has been written, so the address counts such a copy until its outcome arrives.
 func (c *Copy) streamsAway() bool { return c.outlet.hop != nil && c.to.stream }
 
-// uncountStream notes that the address need not count the message for this copy any more.
+// uncountStream records that the address no longer needs to count the message for this copy. After the last copy it ends the
+// counting with Address.Spread. It does nothing for a delivery that was not forked by BindAll.
 func (c *Copy) uncountStream(by *transport.Conn) {
 	d := c.d
 	if !d.stream.made || d.stream.open.Add(-1) != 0 {

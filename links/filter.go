@@ -9,16 +9,27 @@ import (
 	"sluice/buffers"
 )
 
-// Package forward evaluates filters. This file has what it needs from links.
+// Package forward evaluates the filters (selectors) of receivers. This file provides the support that it needs from links,
+// which is mainly the exchange of filter summaries on edge connections.
+//
+// A summary is an encoded description of the messages that the receivers of an address want. The router at the receiving end
+// of a link sends it in the properties of a flow frame, so that the router at the sending end can leave out unwanted
+// messages. This package treats a summary as opaque bytes. A peer with FilterParts gets incremental updates, each of which
+// fits into one frame; other peers get the whole summary each time.
+//
+// Summaries are encoded and decoded under the lock of the link's connection. A parameter named by is the connection whose
+// lock the caller holds; it may be nil.
 
-// An Audience lists the filtered receivers that have selected a message which goes to one receiver.
+// An Audience lists the receivers whose filters match a message that will be delivered to only one receiver. Each is
+// represented by its Outlet (egress queue).
 type Audience struct{ Outlets []*Outlet }
 
-// Format is the message-format.
+// Format returns the message-format field of the transfer.
 func (d *Delivery) Format() uint32 { return d.format }
 
-// awaitsProperties reports whether filters need more of an incomplete message. Every stream waits
-// for that, because its address is not known yet.
+// awaitsProperties reports whether more of an incomplete message has to arrive before filters can be evaluated on its
+// properties. Every incomplete message waits for this before it is forwarded, because its address, and thus whether there
+// are filters, is not known yet. The wait ends at maxEnvelope bytes.
 func (d *Delivery) awaitsProperties() bool {
 	size := d.Size()
 	if d.format != 0 || size >= maxEnvelope {
@@ -28,7 +39,7 @@ func (d *Delivery) awaitsProperties() bool {
 	return messaging.PropertiesPending(first.Bytes()) && messaging.PropertiesPending(d.beginning(int(size)))
 }
 
-// Fail closes the link with an error. It may be called under the lock of any connection or address.
+// Fail closes the outgoing link with an error, asynchronously. It may be called under the lock of any connection or address.
 func (s *Sender) Fail(err *amqp.Error, by *transport.Conn) {
 	s.conn.PostFunc(by, func() {
 		if !s.gone {
@@ -37,42 +48,47 @@ func (s *Sender) Fail(err *amqp.Error, by *transport.Conn) {
 	})
 }
 
-// The receiving end of an edge link says which messages it wants in one of these flow properties. Both are binary.
+// The flow properties that carry a summary. Both have binary values.
 const (
-	propFilter      = "sluice.filter"       // the summary, which holds until the next one; empty asks for all
-	propFilterParts = "sluice.filter-parts" // a change of it, for a peer with FilterParts
+	propFilter      = "sluice.filter"       // the whole summary, valid until the next one; empty asks for all messages
+	propFilterParts = "sluice.filter-parts" // an incremental update, for a peer with FilterParts
 )
 
-// flowOverhead bounds the bytes of a flow frame apart from that value.
+// flowOverhead is an upper bound on the bytes that a flow frame needs besides the summary.
 const flowOverhead = 160
 
-// Limits of the summaries that a connection tells in parts.
+// Size limits, in bytes, for the summaries that are sent as incremental updates.
 const (
-	maxSummaryBytes = 1 << 20 // of all links
-	smallSummary    = 8 << 10 // is told even beyond that
+	maxSummaryBytes = 1 << 20 // for all links of one connection together
+	smallSummary    = 8 << 10 // each link may use this much even if the connection's limit is reached
 )
 
-// A Summarizer is a Forwarder that knows which messages of an edge link are wanted.
+// A Summarizer is a Forwarder that knows which of the messages on an incoming link of an edge connection are wanted.
 type Summarizer interface {
-	// SummaryFor returns the encoded filters; nil if all messages are wanted, or maxBytes is too little.
+	// SummaryFor returns the encoded summary for r. It returns nil if all messages are wanted, or if the summary does not
+	// fit into maxBytes.
 	SummaryFor(r *Receiver, maxBytes int) []byte
 }
 
-// A SummaryFeed returns the next change of a link's summary in at most maxBytes, or nil. More says that
-// another follows. Told is the size of what the peer then has, which budget bounds.
+// A SummaryFeed returns the next incremental update of a link's summary, in at most maxBytes, or nil if there is none. The
+// result told is the size in bytes of the summary that the peer has after the update, which budget limits. The result more
+// reports whether another update follows.
 type SummaryFeed func(maxBytes, budget int) (update []byte, told int, more bool)
 
-// summaryFeeds are those of a connection, and are guarded by its lock.
+// summaryFeeds holds the feeds of all incoming links of one connection. It is guarded by the lock of that connection.
 type summaryFeeds struct {
 	byLink map[*Receiver]linkFeed
-	told   int
+	told   int // sum of peerBytes over all links
 }
 
+// A linkFeed is the feed of one incoming link.
 type linkFeed struct {
 	next SummaryFeed
-	told int
+	told int // size in bytes of the summary that the peer has for this link
 }
 
+// next returns the next update for r, within the size that the connection's other links leave. It creates the link's feed on
+// first use.
 func (x *summaryFeeds) next(r *Receiver, from SummaryFeeder, maxBytes int) (update []byte, more bool) {
 	feed, ok := x.byLink[r]
 	if !ok {
@@ -86,7 +102,7 @@ func (x *summaryFeeds) next(r *Receiver, from SummaryFeeder, maxBytes int) (upda
 	return update, more
 }
 
-// remove forgets a link. X may be nil.
+// remove forgets the feed of a link that has ended. The receiver x may be nil.
 func (x *summaryFeeds) remove(r *Receiver) {
 	if x != nil {
 		x.told -= x.byLink[r].told
@@ -94,17 +110,18 @@ func (x *summaryFeeds) remove(r *Receiver) {
 	}
 }
 
-// TakesSummary reports whether the peer filters what it sends on the link.
+// TakesSummary reports whether the peer applies a summary to the messages that it sends on this link.
 func (r *Receiver) TakesSummary() bool { return r.peer.Filters && r.peer.reportsOn(&r.info) }
 
-// SummaryChanged has the link send a flow with the current summary. It may be called from anywhere.
+// SummaryChanged schedules a flow frame with the current summary. It may be called from any goroutine, under any lock.
 func (r *Receiver) SummaryChanged(by *transport.Conn) {
 	if r.summaryDue.CompareAndSwap(false, true) {
 		r.post(by, postSummary)
 	}
 }
 
-// encodeSummary adds the summary, or its next change, to the properties of f.
+// encodeSummary adds the summary, or its next incremental update, to the properties of f. If more updates remain, it
+// schedules another flow frame.
 func (r *Receiver) encodeSummary(f *frames.Flow) {
 	r.summaryDue.Store(false)
 	p, maxBytes := r.peer, int(min(r.Conn().Remote().MaxFrameSize, 1<<20))-flowOverhead
@@ -124,10 +141,13 @@ func (r *Receiver) encodeSummary(f *frames.Flow) {
 	}
 }
 
+// addFlowProperty adds an entry with a binary value to the properties of f.
 func addFlowProperty(f *frames.Flow, name string, binary []byte) {
 	addEncodedFlowProperty(f, name, encoding.AppendBinary(nil, binary))
 }
 
+// addEncodedFlowProperty adds an entry whose value is already AMQP-encoded to the properties of f, and keeps existing
+// entries.
 func addEncodedFlowProperty(f *frames.Flow, name string, value []byte) {
 	b, mark := encoding.BeginMap(nil)
 	d := encoding.NewDecoder(f.Properties)
@@ -138,7 +158,8 @@ func addEncodedFlowProperty(f *frames.Flow, name string, value []byte) {
 	f.Properties = encoding.EndMap(append(encoding.AppendSymbol(b, name), value...), mark, n+2)
 }
 
-// decodeSummary passes on the summary in f, if there is one. A value of another type asks for all messages.
+// decodeSummary passes the summary or update in f, if there is one, to the link's destination. A value that is not binary is
+// treated as empty, which asks for all messages.
 func (s *Sender) decodeSummary(f *frames.Flow) {
 	to, ok := s.outlet.to.(RoutedDestination)
 	if !ok {

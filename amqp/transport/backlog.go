@@ -1,9 +1,10 @@
 package transport
 
-// A Backlog holds, in order, the frames that an incoming link has received and not yet pulled (stage one of the pipeline).
+// A Backlog holds, in order, the frames that an incoming link has received and not yet pulled ("stage one" in package links).
 // They keep occupying the session's incoming-window, and so eventually stop the peer. F is the link's record of a frame.
 //
-// The methods take the endpoint of that link, which has to implement Waiting. The zero value is empty.
+// The methods take the endpoint of that link, which has to implement Waiting. The zero value is empty. A Backlog is
+// guarded by the lock of the link's connection.
 type Backlog[F interface{ PayloadLen() int }] struct {
 	frames []F
 	bytes  int64

@@ -10,6 +10,7 @@ import (
 // peer could still commit the rest of it, so they are reported to Conn.Discarded.
 
 // lostDeliveries records the highest delivery-id among a session's outgoing deliveries that were lost with their links.
+// It is guarded by the connection's lock.
 type lostDeliveries struct {
 	any  bool
 	last amqp.DeliveryNumber

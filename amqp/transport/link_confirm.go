@@ -52,6 +52,7 @@ func (e *Endpoint) AnswerDetach(err *amqp.Error) {
 }
 
 // A pendingDetach is a detach that this end has sent with DetachAndWait, and the deadline for the peer's answer.
+// It is guarded by the connection's lock.
 type pendingDetach struct {
 	endpoint *Endpoint
 	deadline time.Time

@@ -6,10 +6,11 @@ import (
 	"sluice/amqp/messaging"
 )
 
-// A cutoff stops a peer that keeps sending although it was asked to drain, without losing a message.
+// A cutoff stops a peer that keeps sending although it was asked to drain, without losing a message. It is guarded by the
+// connection's lock.
 type cutoff struct {
-	unsettled  bool // the current delivery is being discarded
-	discarding bool // the current delivery is one of them
+	unsettled  bool // new unsettled deliveries are discarded (IgnoreUnsettled)
+	discarding bool // the current delivery is being discarded
 	detachSent bool // the link still takes transfers, until the peer's detach
 }
 

@@ -16,7 +16,7 @@ const (
 )
 
 // A pinger measures the RTT with flows that ask for an echo, so that it is known while the peer sends
-// no messages. It has no timer: heartbeats arrive often enough.
+// no messages. It has no timer: heartbeats arrive often enough. It is guarded by the connection's lock.
 type pinger struct {
 	link     *Endpoint
 	due      int64 // when to send the next ping, by clock.Now

@@ -24,7 +24,8 @@ const (
 	blockedShare = 10
 )
 
-// rttEstimate is the minimum round-trip time of a connection, in nanoseconds.
+// rttEstimate is the minimum round-trip time of a connection, in nanoseconds. It is guarded by the connection's lock,
+// except that any goroutine may read confirmed.
 type rttEstimate struct {
 	minimum   int64
 	lowest    int64        // the lowest value that minimum has ever had
@@ -86,7 +87,8 @@ func (c *Conn) RTT() int64 { return c.rtt.confirmed.Load() }
 // SampleRTT records an exact RTT sample: the nanoseconds that the peer took to answer a frame.
 func (c *Conn) SampleRTT(sample int64) { c.rtt.add(sample, true, false) }
 
-// A grantProbe times one grant of credit or window, until the first transfer that needed it.
+// A grantProbe times one grant of credit or window, until the first transfer that needed it. It is guarded by the
+// connection's lock.
 type grantProbe struct {
 	sent  int64  // when the timed grant was sent; 0 while no grant is timed
 	last  int64  // when the latest transfer arrived

@@ -25,6 +25,7 @@ type Prioritized interface {
 	NextPriority() (priority int, group any)
 }
 
+// A scheduler is a connection's state for pacing and ordering its transfers. It is guarded by the connection's lock.
 type scheduler struct {
 	burst      int
 	throttled  bool

@@ -2,9 +2,9 @@ package transport
 
 import "sluice/amqp"
 
-// AllowBurst raises the initial incoming-window of a distant peer to the given number of frames. The initial window assumes
-// the largest frames, so a first burst of small ones would wait a round trip for the window to adapt. A window that is
-// configured, or reduced for lack of memory, stays as it is.
+// AllowBurst raises the initial incoming-window that this end grants a distant peer to the given number of frames. The
+// initial window assumes the largest frames, so a first burst of small ones would wait a round trip for the window to adapt.
+// A window that is configured, or reduced for lack of memory, stays as it is.
 func (s *Session) AllowBurst(frames int) {
 	c, limit := s.conn, s.nextIncomingID+amqp.TransferNumber(frames)
 	if c.cfg.TuneWindows && s.most == 0 && !s.anyDelivery && s.state == sessionMapped &&

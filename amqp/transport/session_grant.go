@@ -10,7 +10,7 @@ import "sluice/amqp"
 // belong to a ping that was sent before it.
 const confirmingPings = 2
 
-// A grownGrant is the part of a session's incoming-window that exceeds its budget.
+// A grownGrant is the part of a session's incoming-window that exceeds its budget. It is guarded by the connection's lock.
 type grownGrant struct {
 	paid      int64  // the maximum bytes that the window pool is charged for the grant
 	revoked   uint32 // frames beyond the limit that the peer had been granted, and that are still accepted

@@ -14,7 +14,7 @@ import (
 // rationInterval is the least time between two rations.
 const rationInterval = int64(900 * time.Millisecond)
 
-// A ration is the state of one session.
+// A ration is the rationing state of one session. It is guarded by the connection's lock.
 type ration struct {
 	waitsSince int64 // when the session began to wait for a window, by clock.Now; 0 if it is not waiting
 	granted    bool  // the session may open one window despite rationing

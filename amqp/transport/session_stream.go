@@ -27,7 +27,7 @@ const (
 	probeTime = int64(250 * time.Millisecond)
 )
 
-// streaming is a session's state for the streamed messages that its peer sends.
+// streaming is a session's state for the streamed messages that its peer sends. It is guarded by the connection's lock.
 type streaming struct {
 	active   bool  // the current or previous message of the latest link is a stream
 	probeEnd int64 // by clock.Now; 0 before the probe

@@ -29,7 +29,7 @@ func (in *incoming) base() int64 { return min(int64(in.budget), in.holder.Promis
 // frameCost returns how many bytes of the budget a frame of this size takes.
 func (in *incoming) frameCost(size int) int64 { return int64(max(size, in.budget/budgetFrames)) }
 
-// tune reports the frames that links have pulled since the last call to the adaptive window, which grows with them.
+// tune counts the frames that links have pulled since the last call, and lets the adaptive window grow with them.
 func (s *Session) tune() {
 	c, pulled := s.conn, s.nextIncomingID-amqp.TransferNumber(s.waiting)
 	n := int64(pulled.Sub(s.pulled))

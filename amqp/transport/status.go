@@ -31,7 +31,8 @@ type FlowStatus struct {
 	Bottleneck    Bottleneck
 }
 
-// blockedTime is a moving average, over about a second, of the share of time in which writes blocked.
+// blockedTime is a moving average, over about a second, of the share of time in which writes blocked. It is guarded by
+// the connection's lock.
 type blockedTime struct {
 	average float64
 	at      int64

@@ -11,7 +11,8 @@ import (
 const confirmAfter = 2 * time.Second
 
 // unconfirmed tracks deliveries that were sent settled. They get no outcome, so only the
-// delivery-count in the receiver's flows, or the answer to a later ping, confirms them.
+// delivery-count in the receiver's flows, or the answer to a later ping, confirms them. It is guarded by the
+// connection's lock.
 type unconfirmed struct {
 	count    int32
 	lastSent int64 // by clock.Now

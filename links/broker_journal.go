@@ -12,79 +12,83 @@ import (
 	"sluice/buffers"
 )
 
-// A journal lets a Sender that many clients share outlive its link to a broker. RabbitMQ refuses a
-// message by ending the link or session, without saying which message it means, and drops the
-// outcomes of the others.
+// A journal lets a Sender (an outgoing link) that many clients share survive the end of its AMQP link to a broker. RabbitMQ
+// refuses a message by ending the link or the session. It does not say which message it refused, and it drops the outcomes
+// of the other messages in flight, so one bad message would make the messages of other clients fail.
 //
-// So every message is sent unsettled, and its bytes are recorded until its outcome arrives. After a
-// refusal the link is reattached (broker_reattach.go) and the records are resent one at a time. The one
-// that ends the link while it is alone on it is rejected with the broker's error.
+// A Sender with a journal therefore sends messages unsettled, and records the bytes of each until its outcome arrives. After
+// a refusal the link is reattached (broker_reattach.go), and the records are resent one at a time. A message that ends the
+// link while it is "solo", the only message in flight, is rejected with the broker's error.
 //
-// A resent message that the broker had stored already is a duplicate. To avoid that, a message that
-// is likely to be refused (broker_suspects.go) waits for the outcomes of those before it.
+// Resending a message that the broker had already stored creates a duplicate. To avoid that, a message that is likely to be
+// refused (broker_suspects.go) is not sent until all earlier messages have their outcomes.
 //
-// A journal is guarded by the lock of the connection.
+// A journal is guarded by the lock of the Sender's connection. Its times are clock.Now values, in nanoseconds.
 type journal struct {
 	s        *Sender
-	reattach func(transport.CloseCause) bool
+	reattach func(transport.CloseCause) bool // attaches a replacement link; the argument of Sender.Persist
 	state    journalState
-	failures int   // links that have ended since the last outcome
-	since    int64 // when the link was answered, or the last one ended
+	failures int   // number of links that have ended in a row since the last outcome
+	since    int64 // when the broker answered the attach, or when the last link ended
 
-	records    map[*Copy]*record
-	serial     uint64
-	bytes      int
-	resend     []*record // those not yet written to this link, in order
-	solo       *record   // is alone on the link on purpose
-	next       traits    // of the message that was admitted last
-	nextSolo   bool      // that message goes alone
-	rejected   *traits   // of the message with the last outcome, if the broker did not take it
-	rejectedAt int64     // when that was
-	progressAt int64     // the last outcome, or the first transfer after there was none to wait for
-	blocked    bool      // an outcome has to wake the link
+	records    map[*Copy]*record // the recorded messages, by their outgoing delivery
+	serial     uint64            // serial number of the newest record
+	bytes      int               // bytes stored in all records, charged to the connection
+	resend     []*record         // records that have not been written completely to the current link, oldest first
+	solo       *record           // the message that is deliberately alone in flight, or nil
+	next       traits            // traits of the message that was admitted last
+	nextSolo   bool              // the message that was admitted last is sent solo
+	rejected   *traits           // traits of the message with the latest outcome, if that was rejected or released
+	rejectedAt int64             // when that outcome arrived
+	progressAt int64             // start of outcomeTimeout: the last outcome, solo frame, or admission to an idle link
+	blocked    bool              // the link is waiting for outcomes, so the next one must wake it
 
-	window buffers.Window // of recorded bytes
-	growth int64          // by how much it exceeds maxJournalBytes
+	window buffers.Window // limit on recorded bytes, which grows with the bandwidth-delay product
+	growth int64          // bytes by which the window exceeds maxJournalBytes
 
 	suspects
-	timer *time.Timer
+	timer *time.Timer // wakes the link at the time last given to wakeAt; nil until it is needed
 }
 
-// A record is a message that has been begun, and has no outcome.
+// A record holds a message whose first frame has been sent and whose outcome has not arrived.
 type record struct {
 	traits
 	c         *Copy
-	serial    uint64
-	begunAt   int64
-	size      int      // bytes written so far
-	blocks    [][]byte // those bytes; all but the last have recordBlock of them
-	resent    int      // how many of them this link has had
-	truncated bool     // it is too large to record, and cannot be resent
+	serial    uint64   // position in the order of sending
+	begunAt   int64    // when the first frame was written
+	size      int      // payload bytes written so far, not counting resends
+	blocks    [][]byte // a copy of the payload; every block but the last has recordBlock bytes
+	resent    int      // payload bytes resent on the current link
+	truncated bool     // the blocks have been freed, so the message cannot be resent
 }
 
 const (
-	// At maxJournalBytes, which one frame may exceed, or at maxRecords, the link waits for outcomes.
-	// Both grow for a distant broker.
+	// The link waits for outcomes when the journal holds maxJournalBytes, which one frame may exceed, or maxRecords
+	// messages. Both limits grow for a distant broker.
 	maxJournalBytes = 1 << 20
 	maxRecords      = 4096
-	// A message that takes longTrips round trips earns no growth: waiting one more costs it little.
+	// A message whose outcome takes longMessageRTTs round-trip times or more does not grow the window, because waiting for
+	// one more round trip costs it little.
 	longTrips = 8
-	// recordBlock keeps a large record from being copied as it grows.
+	// recordBlock is the block size of a record, in bytes. Blocks keep a large record from being copied as it grows.
 	recordBlock = 64 << 10
-	// outcomeTimeout ends every wait for outcomes: a container that is no broker may settle late.
-	// Messages that find the journal full after that are not recorded.
+	// outcomeTimeout limits every wait for outcomes, because a peer that is not a broker may settle late. Messages that
+	// still find the journal full after this time are sent without being recorded.
 	outcomeTimeout = int64(2 * time.Second)
 )
 
+// full reports whether the journal has reached its limit of bytes or records. The byte limit is a sixteenth of
+// maxJournalBytes while the connection is short of memory.
 func (j *journal) full() bool {
 	return j.bytes >= maxJournalBytes+int(j.growth) || len(j.records) >= maxRecords+int(j.growth/deliveryBytes) ||
 		j.bytes >= maxJournalBytes/16 && j.s.conn.Config().Holder.Tight()
 }
 
-// inFlight is the number of records that this link has had.
+// inFlight returns the number of recorded messages that have been sent on the current link.
 func (j *journal) inFlight() int { return len(j.records) - len(j.resend) }
 
-// backlog is the number of messages that wait outside of the Sender's queue.
+// backlog returns the number of messages that wait in the journal instead of the Sender's queue, to be resent or as deferred
+// suspects. The journal may be nil.
 func (j *journal) backlog() int {
 	if j == nil {
 		return 0
@@ -92,13 +96,15 @@ func (j *journal) backlog() int {
 	return len(j.resend) + len(j.deferred)
 }
 
-// awaitOutcomes reports whether the link has to wait because more than n messages are in flight.
+// awaitOutcomes reports whether the link has to wait because more than n messages are in flight. If so, the link is woken by
+// the next outcome or by the timer. The result is false once outcomeTimeout has passed without progress.
 func (j *journal) awaitOutcomes(n int) bool {
 	j.blocked = j.inFlight() > n && j.wakeAt(j.progressAt+outcomeTimeout)
 	return j.blocked
 }
 
-// wakeAt has the link woken at a time, or reports false if that has passed.
+// wakeAt sets the timer to wake the link at the given time, replacing any earlier setting. It returns false, and does
+// nothing, if that time has passed.
 func (j *journal) wakeAt(at int64) bool {
 	switch wait := time.Duration(at - clock.Now()); {
 	case wait <= 0:
@@ -111,7 +117,9 @@ func (j *journal) wakeAt(at int64) bool {
 	return true
 }
 
-// admit reports whether a message may begin now.
+// admit reports whether a message with the traits t may begin now, and if so remembers t for its record. The message has to
+// wait for all outstanding outcomes if it is to be sent solo, if the broker has not yet taken a message of its shape, or if
+// a solo message is in flight.
 func (j *journal) admit(t traits, solo bool) bool {
 	if (solo || !j.proven(t.shape) || j.solo != nil) && j.awaitOutcomes(0) {
 		return false
@@ -123,7 +131,9 @@ func (j *journal) admit(t traits, solo bool) bool {
 	return true
 }
 
-// pop is Sender.pop, for the messages that may begin now.
+// pop replaces Sender.pop for a link with a journal. It returns the next message that may begin now, or nil. That is a
+// deferred suspect whose trial is due, or else the next message in the Sender's queue. Complete suspects in the queue are
+// deferred; an incomplete suspect is sent solo.
 func (j *journal) pop() *Copy {
 	s := j.s
 	j.growth = j.window.Size(s.conn.Now, maxJournalBytes) - maxJournalBytes
@@ -139,7 +149,7 @@ func (j *journal) pop() *Copy {
 		}
 		c := s.pop()
 		if c == nil && len(j.deferred) > 0 && clock.Now()-j.takenAt > maxTrialPause {
-			j.trialAt = 0 // nobody else uses the link
+			j.trialAt = 0 // no other messages are using the link, so the next trial need not wait
 			continue
 		}
 		if c == nil {
@@ -152,7 +162,7 @@ func (j *journal) pop() *Copy {
 			continue
 		}
 		if suspect != nil && suspect.deferred > 0 {
-			j.trialAt = 0 // it must not overtake them
+			j.trialAt = 0 // try the deferred messages first, since this one must not overtake them
 			s.unpop(item{c: c})
 			continue
 		}
@@ -167,7 +177,7 @@ func (j *journal) pop() *Copy {
 	return nil
 }
 
-// unpop puts unsent copies at the front of the queue.
+// unpop puts unsent copies back at the front of the Sender's queue.
 func (s *Sender) unpop(items ...item) {
 	if len(items) > s.next {
 		s.taken = slices.Insert(s.taken, s.next, items...)
@@ -177,8 +187,9 @@ func (s *Sender) unpop(items ...item) {
 	copy(s.taken[s.next:], items)
 }
 
-// catchUp comes before each frame of the Sender. It resends a frame and returns its size, or
-// reports whether the Sender has to wait.
+// catchUp is called before each frame that the Sender writes. If a record is waiting to be resent, catchUp writes its next
+// frame and returns a positive n, the amount to subtract from the link's turn. If wait is true, the Sender must write
+// nothing until it is woken.
 func (j *journal) catchUp(o *transport.Output) (n int, wait bool) {
 	if j.state == journalRetiring {
 		return 0, true
@@ -187,7 +198,8 @@ func (j *journal) catchUp(o *transport.Output) (n int, wait bool) {
 		n = j.resendFrame(o, j.resend[0])
 		return n, n == 0
 	}
-	// A message that outgrows the journal goes on alone, so that no other can cost it the link.
+	// A message that outgrows the journal loses its record's bytes and cannot be resent. It therefore continues only when it
+	// is alone in flight, so that the refusal of another message cannot end the link under it.
 	if r := j.records[j.s.current]; r != nil && !r.truncated && j.full() {
 		if j.awaitOutcomes(1) {
 			return 0, true
@@ -200,9 +212,11 @@ func (j *journal) catchUp(o *transport.Output) (n int, wait bool) {
 	return 0, false
 }
 
+// resending reports whether r is the record that is being resent, or is next to be.
 func (j *journal) resending(r *record) bool { return len(j.resend) > 0 && j.resend[0] == r }
 
-// resendFrame writes the next frame of r. It returns 0 if that has to wait.
+// resendFrame writes the next frame of r, and returns the size of its payload plus one. It returns 0 if the message cannot
+// begin yet, because there is no credit or admit refuses it.
 func (j *journal) resendFrame(o *transport.Output, r *record) int {
 	s, c := j.s, r.c
 	t := &o.Scratch
@@ -231,12 +245,13 @@ func (j *journal) resendFrame(o *transport.Output, r *record) int {
 	if r.resent += n; r.resent == r.size {
 		j.resend[0] = nil
 		j.resend = j.resend[1:]
-		s.grant() // a flow between its frames has counted it twice
+		s.grant() // a flow between the frames has counted the message twice, in s.carried and in j.resend
 	}
 	return n + 1
 }
 
-// record notes a frame that the Sender writes.
+// record stores the payload of a frame that the Sender is writing for c. The first frame of an unsettled message creates the
+// record, unless the journal is full.
 func (j *journal) record(c *Copy, t *frames.Transfer, prefix, payload []byte) {
 	r := j.records[c]
 	if t.HasDeliveryID && !t.Settled && !j.full() {
@@ -273,7 +288,7 @@ func (r *record) append(b []byte) {
 	}
 }
 
-// truncate frees the bytes of r.
+// truncate frees the stored bytes of r, after which r cannot be resent.
 func (j *journal) truncate(r *record) {
 	if !r.truncated {
 		j.charge(-r.size)
@@ -281,13 +296,16 @@ func (j *journal) truncate(r *record) {
 	}
 }
 
+// charge adds n, which may be negative, to the stored bytes and to the memory that is charged to the connection.
 func (j *journal) charge(n int) {
 	j.bytes += n
 	j.window.Hold(int64(j.bytes - maxJournalBytes))
 	j.s.conn.Config().Holder.Charge(int64(n))
 }
 
-// disposed notes what the broker says of c.
+// disposed handles a disposition of the broker for c. If it settles the delivery or has a terminal outcome, the record is
+// dropped; an unsettled outcome is ignored while the message is still being resent. Every result other than rejected and
+// released counts as taken by the broker.
 func (j *journal) disposed(c *Copy, p *transport.Disposition) {
 	r := j.records[c]
 	if r == nil || !p.Settled && (!p.State.IsTerminal() || j.resending(r)) {
@@ -303,7 +321,8 @@ func (j *journal) disposed(c *Copy, p *transport.Disposition) {
 	}
 }
 
-// tune counts a message that the broker has taken.
+// tuneWindow uses a message that the broker has taken as a sample of the round-trip time and of the throughput, by which the
+// window grows.
 func (j *journal) tune(r *record) {
 	c := j.s.conn
 	c.SampleRTT(c.Now - r.begunAt)
@@ -313,7 +332,7 @@ func (j *journal) tune(r *record) {
 	}
 }
 
-// forget drops the record of c, if there is one.
+// forget drops the record of c, if there is one, and wakes the link if it was waiting for outcomes.
 func (j *journal) forget(c *Copy) {
 	r, s := j.records[c], j.s
 	if r == nil {
@@ -337,8 +356,9 @@ func (j *journal) forget(c *Copy) {
 	}
 }
 
-// grant tells the address how far the receiver's credit reaches. Messages to be resent need some of
-// it, and deferred ones leave theirs to others.
+// grant reports the receiver's credit to the address, as the delivery-count up to which the address may bind messages. It is
+// used for links with and without a journal. Messages that have to be resent need part of the credit, and deferred messages
+// leave their credit to other messages.
 func (s *Sender) grant() {
 	limit := s.credit.Limit - s.carried - amqp.SequenceNo(s.BurstCredit())
 	if j := s.journal; j != nil {

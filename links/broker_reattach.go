@@ -12,30 +12,40 @@ import (
 	"sluice/amqp/transport"
 )
 
+// This file replaces the link of a Sender with a journal when the broker ends that link. The journal (broker_journal.go)
+// keeps a record, a copy of the bytes, of each message without an outcome, because RabbitMQ refuses a message by ending the
+// link without naming the message.
+//
+// The Sender remains a destination of its address, and keeps its queue, while the link is replaced. If a message may have
+// caused the end and it is not known which, the records are resent "solo" (one at a time) to find it. If the link ended for
+// another reason, the recorded messages fail and are not resent, since the broker may have stored them.
+//
+// Everything here runs under the lock of the Sender's connection.
+
 // A journalState says what the link of a Sender with a journal is doing.
 type journalState uint8
 
 const (
-	journalOff         journalState = iota // no link has been answered, or the Sender is gone
-	journalSending                         // as fast as credit allows
-	journalReattaching                     // the next link has not been answered
-	journalRetrying                        // likewise, and one of the records has ended the last link
-	journalIsolating                       // records are resent one at a time, to find that one
-	journalRetiring                        // the link is of no use, and is replaced when all outcomes are there
+	journalOff         journalState = iota // no attach has been answered yet, or the Sender is gone
+	journalSending                         // messages are sent as fast as credit allows
+	journalReattaching                     // the attach of the replacement link has not been answered
+	journalRetrying                        // as journalReattaching, and one of the records may have ended the last link
+	journalIsolating                       // records are resent one at a time, to find the one that the broker refuses
+	journalRetiring                        // the link is unusable, and is replaced once all outcomes have arrived
 )
 
 type journalEvent uint8
 
 const (
-	journalAnswered journalEvent = iota // the broker has attached its end
-	journalEnded                        // it has ended the link, and no record is to blame any more
-	journalRefused                      // likewise, but one may be
+	journalAnswered journalEvent = iota // the broker has answered the attach
+	journalEnded                        // the link has ended, and no remaining record is suspected of causing that
+	journalRefused                      // the link has ended, and one of the remaining records may be the cause
 	journalResent                       // no record is left to resend
 	journalAborted                      // a message was aborted, which the broker does not understand
 	journalEvents
 )
 
-// journalStates says what follows. All else leads to journalOff.
+// journalStates is the transition table, indexed by state and event. A combination that is not listed leads to journalOff.
 var journalStates = [...][journalEvents]journalState{
 	journalOff:         {journalAnswered: journalSending},
 	journalSending:     {journalEnded: journalReattaching, journalRefused: journalRetrying, journalAborted: journalRetiring},
@@ -48,37 +58,40 @@ var journalStates = [...][journalEvents]journalState{
 func (j *journal) step(e journalEvent) { j.state = journalStates[j.state][e] }
 
 const (
-	// maxReattaches is how many links in a row are replaced that have neither brought an outcome nor
+	// maxReattaches is the number of links in a row that are replaced although they have neither delivered an outcome nor
 	// lasted for reattachTimeout.
 	maxReattaches = 3
-	// reattachTimeout is also how long messages wait for the broker to answer the next link.
+	// reattachTimeout is how long messages wait for the broker to answer the attach of a replacement link.
 	reattachTimeout = int64(5 * time.Second)
 )
 
-// Persist has the Sender, which must not be bound yet, stay a destination with all its messages when
-// the peer ends its link or session. Reattach is called then, under the lock of the connection. It
-// attaches the Sender to that connection again, or reports false, and the Sender is gone.
+// Persist gives the Sender a journal, so that it remains a destination and keeps its messages when the peer ends its link or
+// session. It must be called before Bind. When the link ends, reattach is called under the lock of the connection. It either
+// attaches the Sender to the same connection again, or returns false, in which case the Sender is gone.
 func (s *Sender) Persist(reattach func(transport.CloseCause) bool) {
 	s.journal = &journal{s: s, reattach: reattach, records: make(map[*Copy]*record)}
 }
 
-// answered reports whether the link that the broker has answered replaces another.
-func (j *journal) answered() (again bool) {
+// answered handles the broker's answer to an attach, and reports whether the link replaces an earlier one. The journal may
+// be nil.
+func (j *journal) answered() (replaces bool) {
 	if j == nil {
 		return false
 	}
 	now := clock.Now()
-	if again = j.state != journalOff; again {
+	if replaces = j.state != journalOff; replaces {
 		j.pauseTrials(now)
 	}
 	j.since = now
 	j.step(journalAnswered)
-	return again
+	return replaces
 }
 
+// errAbortIgnored is the close cause of a link that the router detaches itself in the state journalRetiring.
 var errAbortIgnored = amqp.Errorf(amqp.CondNotImplemented, "a message was aborted, which this broker does not support")
 
-// expire detaches a link that has retired, or that the broker does not answer.
+// expire detaches a retiring link once its outcomes have arrived or timed out, and a replacement link that the broker has
+// not answered within reattachTimeout. It is called whenever the Sender is woken. The journal may be nil.
 func (j *journal) expire() {
 	switch {
 	case j == nil:
@@ -93,14 +106,15 @@ func (j *journal) expire() {
 	}
 }
 
-// refuses reports whether a message may be the reason why a link has ended.
+// mayBeRefusal reports whether a link that ended with err may have ended because the broker refused a message.
 func refuses(err *amqp.Error) bool {
 	return err != nil && !slices.Contains([]amqp.Condition{
 		amqp.CondDetachForced, amqp.CondResourceDeleted, amqp.CondStolen, amqp.CondLinkRedirect,
 	}, err.Condition)
 }
 
-// survives is called when the link has ended. It reports whether another one takes its place.
+// survives handles the end of the link, and reports whether a replacement is being attached. It decides which records fail
+// and which are resent. If it returns false, the journal has been closed.
 func (j *journal) survives() bool {
 	s, now := j.s, clock.Now()
 	why := s.watch.cause
@@ -109,9 +123,10 @@ func (j *journal) survives() bool {
 	event, reachable := journalEnded, (why.Remote || retired) && !s.conn.Ended() && !s.conn.Closing()
 	switch solo := j.solo; {
 	case !reachable || !refuses(why.Err):
-		j.failAll() // whether the broker has them is unknown, so their senders decide
+		j.failAll() // it is unknown whether the broker has the messages, so their senders decide about resending
 	case retired:
 	case j.rejected != nil && now-j.rejectedAt < outcomeTimeout:
+		// The broker has just rejected or released a message, which is taken to be the cause and already has its outcome.
 		j.convict(*j.rejected, why.Err)
 	case solo != nil:
 		j.convict(solo.traits, why.Err)
@@ -139,14 +154,15 @@ func (j *journal) survives() bool {
 	}
 	j.resend = j.ordered()
 	s.watch.because(transport.CloseCause{})
-	s.carried -= s.credit.DeliveryCount - amqp.FirstSerial // the address goes on counting
+	s.carried -= s.credit.DeliveryCount - amqp.FirstSerial // the link's delivery-count restarts, but the address keeps counting
 	s.credit.Begin(amqp.FirstSerial)
 	s.grant()
 	j.wakeAt(now + reattachTimeout)
 	return true
 }
 
-// withdraw takes all deliveries out of the session of a link that has ended. Those without a record fail.
+// withdraw removes all deliveries of the ended link from its session's table of unsettled deliveries. Sent messages without
+// a record fail. A current message whose first frame has not been written returns to the queue.
 func (j *journal) withdraw() {
 	s := j.s
 	j.resend, j.blocked, s.aborts = nil, false, false
@@ -168,12 +184,13 @@ func (j *journal) withdraw() {
 	}
 }
 
-// ordered returns the records in the order in which they were sent.
+// sortedRecords returns the records in the order in which they were first sent.
 func (j *journal) ordered() []*record {
 	return slices.SortedFunc(maps.Values(j.records), func(a, b *record) int { return cmp.Compare(a.serial, b.serial) })
 }
 
-// fail ends a withdrawn copy: rejected with err, or without one as lost with its receiver.
+// fail ends a copy that withdraw has removed from the session. The message is rejected with err or, if err is nil, treated
+// like any unsettled message whose link has ended (Copy.Lost).
 func (j *journal) fail(c *Copy, err *amqp.Error) {
 	if s := j.s; c == s.current {
 		s.current = nil
@@ -193,7 +210,7 @@ func (j *journal) failAll() {
 	}
 }
 
-// close leaves nothing but the Sender's queue.
+// close turns the journal off. It fails all records, and returns the deferred messages to the Sender's queue.
 func (j *journal) close() {
 	j.state = journalOff
 	j.failAll()

@@ -12,49 +12,58 @@ import (
 	"sluice/amqp/messaging"
 )
 
-// suspects is the part of a journal that predicts refusals. A message is suspect if it shares a trait
-// with one that was refused, and none with that trait has been taken since. Such messages are deferred,
-// so that others overtake them, and get their trial alone on the link, in a bounded share of its time.
+// suspects is the part of a journal (broker_journal.go) that predicts which messages the broker will refuse. A broker such
+// as RabbitMQ refuses a message by ending the link, which interrupts all clients that share the link.
+//
+// A message is suspect if it has a trait, its incoming link or its shape, in common with a refused message, and the broker
+// has taken no message with that trait since. Suspect messages are deferred, so that other messages overtake them. Each then
+// gets a trial, in which it is sent as the only message in flight. Trials are spaced out so that they take a bounded share
+// of the link's time.
+//
+// The fields are guarded by the lock of the Sender's connection. Times are clock.Now values, in nanoseconds.
 type suspects struct {
-	taken   map[uint64]struct{}   // shapes that the broker has taken
-	refused map[traits]*suspicion // each key has one of the two traits
+	taken   map[uint64]struct{}   // shapes of the messages that the broker has taken
+	refused map[traits]*suspicion // traits of refused messages; each key has only one of its two fields set
 
-	deferred      []deferred
-	deferredBytes int64
-	trialAt       int64 // the earliest time of the next trial
-	takenAt       int64 // when the broker last took a message
-	trialSince    int64 // since when a trial has kept others waiting; 0 if none does
+	deferred      []deferred // suspect messages that wait for their trial, oldest first
+	deferredBytes int64      // total size of the deferred messages
+	trialAt       int64      // the earliest time of the next trial
+	takenAt       int64      // when the broker last took a message
+	trialSince    int64      // since when a trial has kept other messages waiting; 0 if none does
 }
 
-// traits are what refused messages tend to have in common.
+// traits are the properties that refused messages tend to have in common.
 type traits struct {
-	from  *Receiver // nil for a link from a router, which many senders share
-	shape uint64    // see shapeOf
+	from  *Receiver // the incoming link; nil if it comes from a router, since many senders share such a link
+	shape uint64    // the result of shapeOf, or the message-format if that is not 0
 }
 
+// A suspicion is the history of refusals for one trait.
 type suspicion struct {
-	err      *amqp.Error // the broker's last
-	refusals int         // in a row
-	deferred int         // messages
+	err      *amqp.Error // the broker's error for the latest refusal
+	refusals int         // number of refusals in a row
+	deferred int         // number of messages that are deferred because of this suspicion
 }
 
+// A deferred is a suspect message that waits for its trial.
 type deferred struct {
 	traits
 	c    *Copy
-	size int64
-	by   *suspicion
+	size int64      // bytes that it adds to deferredBytes
+	by   *suspicion // the reason why it was deferred
 }
 
 const (
-	// maxTraits bounds each map of suspects. A full one is cleared.
+	// maxTraits limits the number of entries in each map of suspects. A map that is full is cleared.
 	maxTraits = 256
-	// After a failed trial others have the link trialPause times as long, but maxTrialPause at most.
+	// After a failed trial, other messages get the link for trialPause times as long as the trial blocked it, but for at
+	// most maxTrialPause.
 	trialPause    = 9
 	maxTrialPause = int64(time.Second)
-	// After maxRefusals of a shape in a row, messages of that shape that find no room to wait get the
-	// last error without a trial. Sharing a sender is not enough for that.
+	// After maxRefusals refusals of one shape in a row, a message of that shape that finds no room among the deferred
+	// messages is rejected with the last error, without a trial. Having the same sender is not enough for that.
 	maxRefusals = 3
-	// shapeBytes is how much of a message in several frames is searched for its body.
+	// shapeBytes is the number of bytes at the start of a multi-frame message that are searched for its body.
 	shapeBytes = 4 << 10
 )
 
@@ -71,8 +80,9 @@ func traitsOf(d *Delivery) traits {
 	return t
 }
 
-// shapeOf hashes what brokers check in the message that begins with b: its user-id, reserved annotation
-// keys (§3.2.10), and the lack of a body. It is 0 for a message with none of these.
+// shapeOf returns the shape of the message that begins with b: a hash of the features that brokers check. These are its
+// user-id, its reserved annotation keys (§3.2.10), and the lack of a body. The shape is 0 for a message with none of them,
+// and 1 for a message that cannot be parsed.
 func shapeOf(b []byte) (shape uint64) {
 	env, err := messaging.Scan(b, messaging.SectionProperties)
 	if err != nil {
@@ -113,18 +123,19 @@ func reservedKeys(section []byte) (hash uint64) {
 	return hash
 }
 
-// proven reports whether the broker takes messages of a shape.
+// proven reports whether the broker is known to take messages of this shape. Shape 0 is always assumed to be taken.
 func (x *suspects) proven(shape uint64) bool {
 	_, ok := x.taken[shape]
 	return ok || shape == 0
 }
 
-// suspect returns why a message is suspect; nil if it is not.
+// suspicionOf returns the suspicion against a message with the traits t, or nil if the message is not suspect.
 func (x *suspects) suspect(t traits) *suspicion {
 	return cmp.Or(x.refused[traits{from: t.from}], x.refused[traits{shape: t.shape}])
 }
 
-// convict notes that the broker has refused a message.
+// noteRefused records that the broker has refused a message with err. Its incoming link becomes suspect, and so does its
+// shape unless that is proven.
 func (x *suspects) convict(t traits, err *amqp.Error) {
 	if x.refused == nil || len(x.refused) >= maxTraits {
 		x.refused = make(map[traits]*suspicion)
@@ -138,7 +149,8 @@ func (x *suspects) convict(t traits, err *amqp.Error) {
 	}
 }
 
-// acquit notes that the broker has taken a message.
+// noteTaken records that the broker has taken a message, which proves its shape. If the message was suspect, both its traits
+// are cleared, and all deferred messages return to the Sender's queue to be classified again.
 func (j *journal) acquit(t traits) {
 	j.takenAt = j.progressAt
 	if !j.proven(t.shape) {
@@ -156,13 +168,14 @@ func (j *journal) acquit(t traits) {
 	}
 }
 
-// crowded reports whether the deferred messages approach the low marks of the outlet, where they still
-// count. Beyond those they would keep others from it.
+// crowded reports whether the deferred messages have reached half of a low watermark of the link's egress queue, in messages
+// or in bytes. They still count in that queue, so beyond the watermark they would keep other messages out of it.
 func (j *journal) crowded() bool {
 	return len(j.deferred) >= maxUnsent/4 || j.deferredBytes > j.s.account.budget.Low/2
 }
 
-// postpone sets a suspect aside.
+// postpone defers the suspect message c, whose suspicion is by. If the deferred messages take too much room, it makes the
+// next trial due at once, or rejects c as described at maxRefusals.
 func (j *journal) postpone(c *Copy, t traits, by *suspicion) {
 	like := j.refused[traits{shape: t.shape}]
 	if j.crowded() && by.deferred > 0 && like != nil && like.refusals >= maxRefusals {
@@ -182,7 +195,8 @@ func (j *journal) postpone(c *Copy, t traits, by *suspicion) {
 	j.s.grant()
 }
 
-// trialDue reports whether it is the turn of a deferred message.
+// trialDue reports whether the first deferred message should be sent now. If its trial is in the future, the link is woken
+// then.
 func (j *journal) trialDue() bool {
 	if len(j.deferred) == 0 || j.wakeAt(j.trialAt) {
 		return false
@@ -191,12 +205,14 @@ func (j *journal) trialDue() bool {
 	return true
 }
 
-// pauseTrials is called when a link has been replaced.
+// pauseTrials schedules the next trial according to trialPause. It is called when the broker has answered a replacement
+// link.
 func (j *journal) pauseTrials(now int64) {
 	j.trialAt = now + min(trialPause*(now-cmp.Or(j.trialSince, j.since)), maxTrialPause)
 	j.trialSince = 0
 }
 
+// popDeferred removes and returns the oldest deferred message.
 func (j *journal) popDeferred() *Copy {
 	d := j.deferred[0]
 	j.deferred[0] = deferred{}
@@ -207,7 +223,7 @@ func (j *journal) popDeferred() *Copy {
 	return d.c
 }
 
-// requeue returns the deferred messages to the front of the Sender's queue.
+// requeue returns all deferred messages to the front of the Sender's queue. The journal may be nil.
 func (j *journal) requeue() {
 	if j == nil {
 		return

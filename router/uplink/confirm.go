@@ -17,8 +17,8 @@ import (
 // Only the interior router knows where that is. So the edge router asks it for confirmation, after it has sent the proxy
 // links and summaries of the subscriptions.
 
-// confirmTime is how long the interior router may take to answer. It is longer than the interior router waits for other
-// routers.
+// confirmTime is how long the interior router may go without answering any request while an answer is due. After that, new
+// requests do not wait for it. It is longer than the interior router waits for other routers.
 const confirmTime = 3 * time.Second
 
 func (u *Uplink) attachConfirm(core *transport.Session) error {
@@ -53,7 +53,7 @@ func (s *Shared) confirmBeyond(to string, _ *links.Side, done func()) (waits boo
 
 // requestConfirm asks the interior router for confirmation, and calls done when it answers. If the interior router cannot
 // be asked, done is called at once; the subscriptions at least reach it ahead of the messages. If the link has no room for
-// the request, the messages wait until their own time limit (links/topic_fence.go).
+// the request, its outcome never comes, and the messages wait until fenceTime ends (links/topic_fence.go).
 func (u *Uplink) requestConfirm(to string, done func()) {
 	if u.awaited.IsZero() {
 		u.awaited = time.Now()

@@ -21,9 +21,10 @@ func (s *Shared) replaced(old []*forward.Address) {
 				switch p := u.proxies[id]; {
 				case p == nil || p.a != a:
 				case d == In && a.Control().HandedOver():
-					// The interior router must have a receiver throughout. It reports its backlog only to a link that was
-					// the first when it was attached, so the proxy is renewed twice, and the intermediate link covers the
-					// gap.
+					// The interior router must have a receiver throughout. It reports its backlog on only one link of this
+					// connection, and only a link that attaches while no other has that role can take it (addProxy in package
+					// forward). So the proxy is renewed twice: the first new link keeps the address served while the old link
+					// detaches, and the second new link then gets the reports.
 					u.renew(id)
 					u.renew(id)
 				default:

@@ -14,8 +14,8 @@
 //
 // While memory is scarce, those new links are limited once the jobs take three fifths of the memory that they could use.
 // From three quarters on, or six sevenths for a whole tenant, they get credit only when their earlier jobs are finished and
-// no job waits at their target. The jobs that they still leave count against an allowance, and type restraint lists the
-// further stages as that is spent.
+// no job waits at their target. The jobs that they still leave count against an allowance. The restrictions become stricter
+// as the allowance is spent; the type restraint lists the stages.
 //
 // A link on a link route gets its credit from a broker. The messages that it leaves hold back later routed links
 // (routed.go).

@@ -63,7 +63,7 @@ func (p *pause) advance(list []*forward.Address, now time.Time) (left int64) {
 	for _, a := range list {
 		in, _ := a.Control().Links()
 		for _, l := range in {
-			if l.Info().Key != a.Key { // a twin (fallback address) also lists the senders of its main address
+			if l.Info().Key != a.Key { // a fallback address also lists the senders of its main address
 				continue
 			}
 			locked(l, func() {

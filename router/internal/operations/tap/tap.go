@@ -224,7 +224,7 @@ func (t *tap) recordOf(o *observed, seen *links.Observed) record {
 	return record{Message: m}
 }
 
-// outcomeOf returns the outcome that the sender has received, or a word for why there is none.
+// outcomeOf returns the outcome that the router has given the sender, or a word for why there is none.
 func outcomeOf(seen *links.Observed, presettled bool) string {
 	left := seen.Copies > 0 || len(seen.NextRouters) > 0
 	switch {

@@ -8,32 +8,48 @@ import (
 	"sluice/buffers"
 )
 
-// The stream links of a Way.
+// This file manages the stream links of a Way (one connection to a neighbouring router). Small messages share a link between
+// routers. A streamed message, one that is forwarded before it is complete or is very large, would block that link, so it is
+// sent on a stream link, which has a session of its own.
 //
-// A link carries one pipeline at a time (stream_pipeline.go). Its messages do not wait for each other's outcomes and
-// need no attach, and one session window covers the path whatever their size. A stalled stream blocks only
-// what it would block on the sender's own link.
+// A stream link carries one pipeline at a time: the messages from one incoming link to one address at one priority
+// (stream_pipeline.go). The messages of a pipeline do not wait for each other's outcomes and need no further attach, and one
+// session window covers the path whatever their size. A stalled message blocks only the messages that it would also block on
+// the sender's own link.
+//
+// A stream link is in one of four states:
+//
+//	in use    it has messages without an outcome, from takeStream until the last releaseStream
+//	idle      it is attached and can be reused by any pipeline
+//	spare     it is being attached ahead of need, on a path with a long round-trip time (RTT)
+//	pending   it has messages but is not attached, because the connection has its maximum of Way.most stream links
+//
+// Way.mu guards the lists of links. A parameter named by is the connection whose lock the caller holds; it may be nil.
 
-// streamBurstFrames is the initial session window of a stream link on a long path.
+// streamBurstFrames is the initial session window of a stream link, in frames, on a path with a long RTT.
 const streamBurstFrames = 32
 
-// streamUse is the state of a stream link. It is guarded by Way.mu, but for what is atomic.
+// streamUse is the state of an outgoing stream link. It is guarded by Way.mu, except for the atomic fields and where noted.
 type streamUse struct {
-	pipeline  pipeline
-	messages  atomic.Int32 // bound, and without an outcome; only one who has some adds more without the lock
-	streams   atomic.Int32 // of them, those that count towards hopStreams
-	followers int          // small messages since the last stream
-	aborted   bool         // one of them was, so the link ends with the last
-	opening   atomic.Bool  // the first one may have to wait for the shared link (Sender.behind)
+	pipeline pipeline // the pipeline that is using the link
+	// messages counts the messages that are bound to the link and have no outcome. It may be increased without Way.mu only
+	// by a caller that already has a message counted in it, so that it never rises from zero without the lock.
+	messages  atomic.Int32
+	streams   atomic.Int32 // streamed messages for which the link counts towards the outlet's limit (hopStreams)
+	followers int          // small messages that have been bound since the last streamed message
+	aborted   bool         // a message was aborted, so the link is ended instead of reused
+	opening   atomic.Bool  // the first message may still have to wait for the shared link (Sender.behind)
 	shortage
 
-	delaysAbort bool // see remotePlace; guarded by the connection's lock
+	// delaysAbort keeps the link from writing, so that the next router keeps the position of a message that it has returned
+	// (stream_order_placeholder.go). It is guarded by the connection's lock.
+	delaysAbort bool
 }
 
-// pipelined tells whether the link is a stream link that may carry a pipeline.
+// pipelined reports whether the incoming link is a stream link from a router that may send pipelines on it.
 func (r *Receiver) pipelined() bool { return r.transit && r.peer.MeshCredit && !r.forward.Gathers() }
 
-// carries tells whether p has a link that counts towards hopStreams already.
+// carries reports whether p already has a stream link to the Hop (the next-hop router) that counts towards hopStreams.
 func (h *Hop) carries(p pipeline) bool {
 	return slices.ContainsFunc(h.Ways(), func(w *Way) bool {
 		w.mu.Lock()
@@ -43,8 +59,9 @@ func (h *Hop) carries(p pipeline) bool {
 	})
 }
 
-// takeStream returns the link for the first stream of p, until releaseStream. If there are as many as
-// may be, that is a pending one. It returns nil if the way is closed.
+// takeStream assigns a stream link to p, and counts one message on it until releaseStream. It prefers an idle link, then the
+// spare link, then a new one. If the connection has its maximum of stream links, the result is a pending link. It is nil if
+// the connection has closed.
 func (w *Way) takeStream(p pipeline, by *transport.Conn) (s *Sender) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -76,7 +93,7 @@ func (w *Way) takeStream(p pipeline, by *transport.Conn) (s *Sender) {
 	return s
 }
 
-// newStream has a stream link attached. It is called under w.mu.
+// newStream creates a stream link and schedules its attach. The caller holds w.mu.
 func (w *Way) newStream(by *transport.Conn) *Sender {
 	s := newRouterSender(w, true)
 	s.use, s.fresh = new(streamUse), true
@@ -84,28 +101,30 @@ func (w *Way) newStream(by *transport.Conn) *Sender {
 	return s
 }
 
+// attachStream registers s as a stream link of the connection, and schedules its attach. The caller holds w.mu.
 func (w *Way) attachStream(s *Sender, by *transport.Conn) {
 	w.serial++
 	w.streamLinks[s] = w.serial
 	s.post(by, postAttach)
 }
 
-// newPending returns a link that waits for its turn. It buffers more than others, so that a message of
-// moderate size completes, and frees the links of its other branches. It is called under w.mu.
+// newPending creates a pending link. It has a higher watermark than other links, so that a message of moderate size can
+// arrive completely while it waits, and so free the links of its other branches (its deliveries at other addresses). The
+// caller holds w.mu.
 func (w *Way) newPending() *Sender {
 	s := newRouterSender(w, true)
 	s.use, s.fresh = new(streamUse), true
 	s.account.budget.High += w.budgets.LinkBytes
 	w.watchShortage()
-	if n := len(w.pending); n&(n-1) == 0 { // each time that it doubles
+	if n := len(w.pending); n&(n-1) == 0 { // prune unused links whenever the length is a power of two
 		w.pending = slices.DeleteFunc(w.pending, func(s *Sender) bool { return s.use.messages.Load() == 0 })
 	}
 	w.pending = append(w.pending, s)
 	return s
 }
 
-// attachPending gives free places to pending links, in order, so that the branches of one message get
-// theirs together. It is called under w.mu.
+// attachPending attaches pending links while the connection is below its maximum. It takes the oldest first, so that the
+// branches of one message get their links together, and discards links that no longer have messages. The caller holds w.mu.
 func (w *Way) attachPending(by *transport.Conn) {
 	for len(w.pending) > 0 && len(w.streamLinks) < w.most {
 		s := w.pending[0]
@@ -116,7 +135,8 @@ func (w *Way) attachPending(by *transport.Conn) {
 	}
 }
 
-// keepSpare attaches a link ahead of need where that takes long. It is called under w.mu.
+// keepSpare attaches a spare link if the peer is a sluice router with a long RTT, no link is idle or spare, and less than
+// half of the maximum is attached. The next streamed message then need not wait for an attach. The caller holds w.mu.
 func (w *Way) keepSpare(by *transport.Conn) {
 	if len(w.idle) == 0 && w.spare == nil && len(w.streamLinks) < w.most/2 &&
 		w.peer.Sure && !w.closed && !w.noStreams.Load() && w.Conn.RTT() >= buffers.LongRTT {
@@ -124,8 +144,8 @@ func (w *Way) keepSpare(by *transport.Conn) {
 	}
 }
 
-// credited is called for the first flow on a link of the way. A sluice router sends it as soon as its
-// attach is answered, which tells the listening end the round-trip time.
+// credited handles the first flow frame on the outgoing link s, under the connection's lock. A sluice router sends that
+// frame as soon as its attach has been answered, which gives the answering end a sample of the RTT.
 func (w *Way) credited(s *Sender) {
 	if s.ep.Asked() && w.peer.Sure {
 		w.Conn.SampleRTT(w.Conn.Now - w.sharedAt)
@@ -141,8 +161,8 @@ func (w *Way) credited(s *Sender) {
 	w.keepSpare(w.Conn)
 }
 
-// spareAttached makes the spare link an idle one. The link ends instead if the path has turned out to be short
-// in the meantime. The method is called under w.mu.
+// handleSpareAttached turns the spare link into an idle link, or ends it if the RTT has turned out to be short in the
+// meantime. The caller holds w.mu.
 func (w *Way) spareAttached() {
 	s := w.spare
 	w.spare = nil
@@ -150,20 +170,20 @@ func (w *Way) spareAttached() {
 		w.endStream(s, w.Conn)
 		return
 	}
-	// The links that have been used go first, since their windows have grown.
+	// takeStream takes from the end of the list. Links that have been used are preferred, because their windows have grown.
 	w.idle = slices.Insert(w.idle, 0, s)
 }
 
-// endStream ends a stream link that carries nothing. It is called under w.mu.
+// endStream ends a stream link that has no messages, which makes room for a pending link. The caller holds w.mu.
 func (w *Way) endStream(s *Sender, by *transport.Conn) {
 	delete(w.streamLinks, s)
 	s.post(by, postEnd)
 	w.attachPending(by)
 }
 
-// releaseStream is called when n messages of the link have an outcome, or were not begun. After the last
-// one the other router has nothing left to read, so the link can be reused or ended without loss. An
-// aborted message may stay unread for long, and so rules out reuse by others.
+// releaseStream is called when n messages of the link have their outcomes, or have been taken back unsent. After the last
+// message the other router has nothing left to read, so the link can be reused or ended without loss. It is ended if a
+// message was aborted, since that may stay unread for a long time, and also if links are pending or enough are idle.
 func (w *Way) releaseStream(s *Sender, n int32, aborted bool, by *transport.Conn) {
 	w.mu.Lock()
 	u := s.use
@@ -183,7 +203,8 @@ func (w *Way) releaseStream(s *Sender, n int32, aborted bool, by *transport.Conn
 	w.mu.Unlock()
 }
 
-// closePipeline has no further message queue on s. It is called under w.mu.
+// closePipeline dissociates s from its pipeline, so that no further message is queued on it, and resumes the pipeline's
+// sender if that was paused. The caller holds w.mu.
 func (w *Way) closePipeline(s *Sender, by *transport.Conn) {
 	if s.stream && w.pipelines[s.use.pipeline] == s {
 		delete(w.pipelines, s.use.pipeline)

@@ -7,10 +7,20 @@ import (
 	"sluice/links/internal/totalorder"
 )
 
-// What ends the waiting of an ordered stream where the protocol alone does not.
+// This file ends the waits of an ordered stream (an incomplete message with several destinations; see stream_order.go) that
+// the ordering protocol cannot end by itself:
+//
+//   - A neighbouring router does not answer. Expire cuts it off, or aborts the message.
+//   - A part of the stream (the message at one address) is outside the agreed order, and may be in a deadlock with another
+//     stream. Expire aborts the message after the stall timeout.
+//   - A part waits for a worker (a receiver of an address that chooses one receiver) at one router, while a worker elsewhere
+//     is free. The address detects that with Stranded, and fetches the part back with Recall.
+//
+// Except for Recall, everything here runs under the lock of the incoming link's connection. Times are in nanoseconds.
 
-// Expire applies the deadlines of an ordered stream, and reports whether it was aborted. It is called about
-// once a second, under the lock of From's connection.
+// Expire applies the deadlines of an ordered stream, and reports whether it has aborted the message. A stream that may be
+// deadlocked is aborted if its incoming link is paused and it has not grown for timeout plus a jitter. Expire is called
+// about once a second, under the lock of From's connection.
 func (u Upload) Expire(now, timeout int64) (aborted bool) {
 	m := &u.From.current
 	if !u.Active() || m.ordered == nil || m.ordered.ended.Load() {
@@ -33,13 +43,15 @@ func (u Upload) Expire(now, timeout int64) (aborted bool) {
 	return false
 }
 
-// mayDeadlock reports whether the stream can be in a cycle, because a part of it is not in the agreed order.
+// mayDeadlock reports whether the stream can be in a cycle of waiting streams, because a part of it is outside the agreed
+// order.
 func (o *orderedStream) mayDeadlock() bool {
 	return o.Unordered() || slices.ContainsFunc(o.parts, func(p *streamPart) bool { return p.locked((*streamPart).outOfOrder) })
 }
 
-// jitter spreads the deadlines of the streams in a cycle, so that one abort frees the others. The root comes
-// first, since only it can tell the sender that no receiver has the message.
+// jitter returns an addition to the timeout that depends on the stream's id. It spreads the deadlines of the streams in a
+// cycle, so that the first abort frees the others. The root (the router at which the stream first forked) has the earliest
+// deadline, because only it can report to the sender that no receiver has the message.
 func (o *orderedStream) jitter(timeout int64) int64 {
 	tenth := timeout / 10
 	random := int64(o.ID() % uint64(tenth+1))
@@ -49,17 +61,19 @@ func (o *orderedStream) jitter(timeout int64) int64 {
 	return tenth + random/2
 }
 
-// breakCycle gives up the current message, which may be waiting for one that waits for it.
+// breakCycle aborts the message that is arriving, which may be deadlocked with another one. A client gets the outcome
+// released, and a router gets rejected.
 func (r *Receiver) breakCycle() {
-	if r.peer.Router { // the outcomes of its other copies would override released
+	if r.peer.Router { // at that router, the outcomes of the message's other copies would override released
 		r.reject("the message and another one may have waited for each other's receivers; send it again")
 	} else {
 		Upload{From: r}.Release()
 	}
 }
 
-// Stranded reports whether the message has its number, and its part at the address still waits for a worker at
-// the router that it is bound to. It is called under the lock of From's connection.
+// Stranded reports whether the message has its sequence number, and its part at the given address has passed the local
+// sequencer or been relayed to another router, but has not been begun by any worker. It is called under the lock of From's
+// connection.
 func (u Upload) Stranded(at Address) bool {
 	o := u.From.current.ordered
 	if !u.Active() || o == nil || o.State() != totalorder.Numbered {
@@ -73,8 +87,8 @@ func (u Upload) Stranded(at Address) bool {
 	})
 }
 
-// Recall has a stranded part come back to its address, unless a worker begins it first. It may be called under
-// any lock.
+// Recall asynchronously brings a stranded part back to its address, unless a worker begins it first. It may be called under
+// any lock; by is the connection whose lock the caller holds, or nil.
 func (u Upload) Recall(at Address, by *transport.Conn) {
 	u.From.Conn().PostFunc(by, func() {
 		if u.Stranded(at) {
@@ -83,7 +97,9 @@ func (u Upload) Recall(at Address, by *transport.Conn) {
 	})
 }
 
-// recall is for the parts at an address, or for all if that is nil.
+// recall recalls the parts at the given address that still need a worker, or all such parts if at is nil. For a relayed part
+// it sends the signal Recall to the next router. A part that has passed the local sequencer is recalled from its address's
+// queue.
 func (o *orderedStream) recall(at Address) {
 	by := o.r.Conn()
 	for _, p := range o.parts {

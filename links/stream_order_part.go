@@ -7,41 +7,53 @@ import (
 	"sluice/links/internal/totalorder"
 )
 
-// A streamPart is an ordered stream at one address: the message itself or one of its branches.
+// This file tracks the position of an ordered stream (an incomplete message with several destinations; see stream_order.go)
+// at one address. Routers agree on a sequence number for the stream, and each address has a Turnstile (a sequencer) that
+// admits streams in that order, so that they cannot deadlock. The stream's entry there, a ticket, is its position, which
+// exported names call its "place".
+//
+// At an address that chooses one receiver (a worker), the position ties the stream to the workers behind that sequencer. If
+// the stream has to go elsewhere, it is displaced: it is outside the agreed order, and may deadlock, until it gets a new
+// position or a worker begins it. Meanwhile a placeholder may keep its old position (stream_order_placeholder.go).
+//
+// In this file, by is the connection whose lock the caller holds; it may be nil.
+
+// A streamPart is an ordered stream at one address. Its delivery d is the message itself or one of its branches.
 type streamPart struct {
 	*orderedStream
 	d *Delivery
 
 	// Guarded by d.mu.
 	status partState
-	ticket *ticket   // nil unless it has entered a turnstile
-	kept   keptPlace // that it has left, and may come back to; nil for none
+	ticket *ticket   // its entry in a local sequencer; nil if it has none
+	kept   keptPlace // keeps a position that the part has left and may come back to; nil for none
 }
 
-// A partState says whether a part has a place in the agreed order.
+// A partState says whether a part has a position in the agreed order.
 type partState uint8
 
 const (
-	partUnchanged partState = iota // marks an event that is ignored
-	partInOrder                    // has a place, or will get one in the rounds
-	partDisplaced                  // has left it, and has neither a new one nor a worker
-	partQueued                     // likewise, but is bound to a worker without another stream, which may yet withdraw its credit
-	partBegun                      // a worker has begun it, here or at another router, or it needs none
+	partUnchanged partState = iota // in partStates, marks an event that is ignored
+	partInOrder                    // has a position, or will get one when the routers agree on the number
+	partDisplaced                  // has left its position, and has neither a new one nor a worker
+	partQueued                     // displaced, but bound to a worker that has no other stream and may yet withdraw its credit
+	partBegun                      // a worker has begun it, here or at another router, or it needs no worker
 	partReturned                   // has gone back to the previous router
 )
 
 type partEvent uint8
 
 const (
-	leftPlace partEvent = iota
-	foundPlace
-	queuedFirst
-	unqueued
-	foundWorker
-	wentBack
+	leftPlace   partEvent = iota // the part has given up its position
+	foundPlace                   // it has a position that agrees with the stream's number
+	queuedFirst                  // it has been bound to a worker that has no other incomplete message
+	unqueued                     // its only outgoing delivery has been given back
+	foundWorker                  // a worker has begun it, or it no longer needs one
+	wentBack                     // it has been returned to the previous router
 	partEvents
 )
 
+// partStates is the transition table, indexed by state and event.
 var partStates = [...][partEvents]partState{
 	partInOrder:   {leftPlace: partDisplaced, foundWorker: partBegun, wentBack: partReturned},
 	partDisplaced: {foundPlace: partInOrder, queuedFirst: partQueued, foundWorker: partBegun, wentBack: partReturned},
@@ -52,7 +64,8 @@ var partStates = [...][partEvents]partState{
 
 func (s partState) needsWorker() bool { return s != partBegun && s != partReturned }
 
-// step is called under d.mu. A part keeps its old place only until it has a new one or a worker.
+// step applies an event. It releases the placeholder as soon as the part has a new position or a worker. The caller holds
+// d.mu.
 func (p *streamPart) step(e partEvent, by *transport.Conn) {
 	next := partStates[p.status][e]
 	if next == partUnchanged {
@@ -63,7 +76,7 @@ func (p *streamPart) step(e partEvent, by *transport.Conn) {
 	}
 }
 
-// note is step under no lock of the delivery.
+// lockAndStep calls step for a caller that does not hold d.mu.
 func (p *streamPart) note(e partEvent, by *transport.Conn) {
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
@@ -82,14 +95,15 @@ func (p *streamPart) currentTicket() *ticket {
 	return p.ticket
 }
 
-// NeedsPlace reports whether the message has to enter a Turnstile before it goes to a worker: it awaits its order,
-// or has left its place.
+// NeedsPlace reports whether the message has to enter a Turnstile before it is bound to a worker, because it has no sequence
+// number yet or has left its position.
 func (d *Delivery) NeedsPlace() bool { return d.part != nil && d.part.locked((*streamPart).needsPlace) }
 
-// overtaken reports whether later streams may have passed the turnstile before the message. It must not queue
-// behind one of them, which may be waiting for it at another address.
+// overtaken reports whether streams with higher numbers may have passed the sequencer before this message. It must then not
+// be queued behind another incomplete message, which might be waiting for it at another address.
 func (d *Delivery) overtaken() bool { return d.ordered() && d.part.locked((*streamPart).cameLate) }
 
+// checkLocked evaluates a predicate under d.mu. The predicates needsPlace, cameLate and outOfOrder require that lock.
 func (p *streamPart) locked(is func(*streamPart) bool) bool {
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
@@ -102,12 +116,13 @@ func (p *streamPart) needsPlace() bool {
 
 func (p *streamPart) cameLate() bool { return p.ticket != nil && p.ticket.late }
 
-// outOfOrder includes a part that has moved to a router which does not take part.
+// outOfOrder reports whether the part is displaced, or goes to a router that does not take part in the ordering.
 func (p *streamPart) outOfOrder() bool {
 	return p.status == partDisplaced || p.ticket != nil && p.ticket.toRouter
 }
 
-// commit gives the ticket of the part the number of the stream, unless it has that already.
+// commit gives the part's ticket the final number of the stream, unless there is no ticket or it has the number already. A
+// displaced part is in order again if the ticket is not late.
 func (p *streamPart) commit() {
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
@@ -120,7 +135,8 @@ func (p *streamPart) commit() {
 	}
 }
 
-// begin notes that a worker has begun the part, or that it needs none any more. P may be nil.
+// begin records that a worker has begun the part, or that it no longer needs one, and lets the next stream pass the
+// sequencer. The receiver p may be nil.
 func (p *streamPart) begin(by *transport.Conn) {
 	if p == nil {
 		return
@@ -132,7 +148,8 @@ func (p *streamPart) begin(by *transport.Conn) {
 	}
 }
 
-// dropped is for a part that its address gives up or gives back. P may be nil.
+// dropped records that the address has dropped the part or returned it to the previous router, and lets the next stream pass
+// the sequencer. The receiver p may be nil.
 func (p *streamPart) dropped(by *transport.Conn) {
 	if p != nil && p.d.parent == nil && p.d.Returnable() {
 		p.note(wentBack, by)
@@ -140,12 +157,12 @@ func (p *streamPart) dropped(by *transport.Conn) {
 	p.begin(by)
 }
 
-// Displace gives up the place that a turnstile has given the message, which may then go to any receiver. It
-// is called by whoever alone has the delivery.
+// Displace gives up the message's position at its sequencer, after which the message may go to any receiver. The caller must
+// have exclusive ownership of the delivery.
 func (d *Delivery) Displace(by *transport.Conn) { d.leavePlace(false, by) }
 
-// Unpin is Displace, except that later streams stay behind the message at its turnstile until it has a worker or a
-// new place.
+// Unpin is like Displace, but leaves a placeholder if the message was in order: later streams wait at the old sequencer
+// until the message has a worker or a new position.
 func (d *Delivery) Unpin(by *transport.Conn) { d.leavePlace(true, by) }
 
 func (d *Delivery) leavePlace(keep bool, by *transport.Conn) {
@@ -168,7 +185,8 @@ func (d *Delivery) leavePlace(keep bool, by *transport.Conn) {
 	}
 }
 
-// regainPlace ends a displacement if the bid for c allows it, and c has not come back meanwhile.
+// regainPosition handles a late bid from the next router to which c relays the part. A displaced part is in order again if
+// the bid is no higher than the stream's number, and c has not been given back in the meantime.
 func (p *streamPart) regainPlace(c *Copy, bid totalorder.Signal) {
 	if p.ended.Load() || !p.Fits(bid) {
 		return
@@ -180,7 +198,8 @@ func (p *streamPart) regainPlace(c *Copy, bid totalorder.Signal) {
 	}
 }
 
-// cameBack is for a part whose only copy has been given back. It still has its turn if no worker here has begun it.
+// cameBack is called when the only outgoing delivery of the part has been given back. The part keeps its position if it has
+// passed the local sequencer and no worker has begun it. Otherwise it is displaced.
 func (p *streamPart) cameBack(by *transport.Conn) {
 	p.note(unqueued, by)
 	if !p.d.Ordered || p.ended.Load() || p.currentStatus() == partBegun {
@@ -191,7 +210,8 @@ func (p *streamPart) cameBack(by *transport.Conn) {
 	}
 }
 
-// withdraw takes the part of a stream that has ended out of the order.
+// withdraw removes the part from its sequencer, and releases its placeholder, because the ordering of the stream has ended.
+// A part that is still waiting is handed back to its address, and may then go to any receiver.
 func (p *streamPart) withdraw(by *transport.Conn) {
 	p.d.mu.Lock()
 	k, status := p.ticket, p.status

@@ -5,40 +5,51 @@ import (
 	"sluice/links/internal/totalorder"
 )
 
-// A Turnstile is where ordered streams wait before they are queued for the receivers of one address. They
-// count as unbound there, and so hold their incoming links. The zero value is empty.
+// A Turnstile is the sequencer of one address. Ordered streams (incomplete messages with several destinations; see
+// stream_order.go) wait in it before they are queued for the address's receivers. It admits them in the order of the
+// sequence numbers that their routers have agreed on, so that two streams cannot each occupy a link that the other needs. A
+// waiting stream counts as having no destination, so its incoming link pauses once it has buffered its limit.
+//
+// The type adds locking and notification to totalorder.Turnstile. Streams of different connections share it, so it never
+// admits a stream directly: it posts an event to the incoming link of the stream that has become due, and that link calls
+// ticket.pass under the lock of its own connection. The lock mu is taken after Delivery.mu. In all methods, by is the
+// connection whose lock the caller holds, or nil.
+//
+// The zero value is an empty sequencer.
 type Turnstile struct {
 	mu      mutex[Turnstile] // guards tickets
 	tickets totalorder.Turnstile[*Receiver]
 }
 
-// A waiter is what an address does with a delivery that it has left at its turnstile. The methods are called
-// under the lock of the sender's connection.
+// A waiter holds the callbacks of an address for a delivery that it has put into its sequencer. The methods are called under
+// the lock of the sender's connection.
 type waiter interface {
-	// Pass takes the delivery back. With ordered it has its turn; otherwise it is complete or aborted. Pass
-	// reports whether the next stream may follow at once, rather than when a receiver has begun this one.
+	// Pass hands the delivery back to the address. If ordered is true, the stream is due; otherwise its ordering has ended,
+	// normally because it is complete or aborted. Pass reports whether the next stream may follow at once, rather than when
+	// a receiver has begun this one.
 	Pass(by *transport.Conn, ordered bool) (done bool)
-	// Recall lets a delivery that has passed, and still waits for a receiver, go anywhere. With giveBack, one
-	// elsewhere is free.
+	// Recall frees a delivery that has passed, and is still waiting for a receiver, to go to any destination. If giveBack is
+	// true, the reason is that a receiver elsewhere is free.
 	Recall(by *transport.Conn, giveBack bool)
 }
 
-// A ticket is the place of one part of a stream.
+// A ticket is the entry in a sequencer for one part of a stream (the stream at one address).
 type ticket struct {
 	totalorder.Ticket[*Receiver] // guarded by at.mu
 	at                           *Turnstile
 	part                         *streamPart
 	waiter                       waiter
-	toRouter                     bool // it goes on to a router that does not take part
-	passed                       bool // guarded by the lock of the sender's connection
+	toRouter                     bool // the part goes on to a router that does not take part in the ordering
+	passed                       bool // waiter.Pass has been called; guarded by the lock of the sender's connection
 
-	// Guarded by the lock of the delivery.
-	numbered bool
-	late     bool // a later stream has had its number here first
+	// Guarded by part.d.mu.
+	numbered bool // the ticket has the stream's final number
+	late     bool // the sequencer's bid was above that number, so a later stream may have passed first
 }
 
-// Enter takes the caller's reference to d until w.Pass. It returns false, and does not, if d needs no place
-// any more. ToRouter says that a router is among its receivers. Enter is called under the lock of the address.
+// Enter puts d into the sequencer, which takes over the caller's reference until it calls w.Pass. If d no longer needs a
+// position (NeedsPlace), Enter does nothing and returns false. The argument toRouter says that a router is among the
+// receivers behind the sequencer. The caller holds the lock of the address.
 func (t *Turnstile) Enter(d *Delivery, w waiter, toRouter bool, by *transport.Conn) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -55,13 +66,15 @@ func (t *Turnstile) Enter(d *Delivery, w waiter, toRouter bool, by *transport.Co
 	return true
 }
 
-// Has reports whether the same message waits already, having come another way. It would wait for itself.
+// Has reports whether the same message is already waiting in the sequencer, having reached the address by another path. If d
+// entered too, the message would wait for itself.
 func (t *Turnstile) Has(d *Delivery) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return d.part != nil && t.tickets.Has(d.part.ID())
 }
 
+// pass hands the part back to its address. The caller holds the lock of the sender's connection.
 func (k *ticket) pass(ordered bool) {
 	by := k.Holder.Conn()
 	k.passed = true
@@ -82,6 +95,8 @@ func (t *Turnstile) isDue(k *ticket) bool {
 	return t.tickets.Due() == &k.Ticket
 }
 
+// commit gives k its final number, and reports whether the ticket is late, which means that this sequencer's own bid is
+// higher.
 func (t *Turnstile) commit(k *ticket, number uint64, by *transport.Conn) (late bool) {
 	t.change(by, func() {
 		late = t.tickets.Bid(&k.Ticket) > number
@@ -98,11 +113,12 @@ func (t *Turnstile) use(k *ticket, by *transport.Conn) {
 	t.change(by, func() { t.tickets.Use(&k.Ticket) })
 }
 
+// release removes the ticket from its sequencer. It implements orderPlaceholder.
 func (k *ticket) release(by *transport.Conn) {
 	k.at.change(by, func() { k.at.tickets.Leave(&k.Ticket) })
 }
 
-// change tells the stream that becomes due by f.
+// update runs f under the lock. If another ticket is due as a result, it notifies the incoming link of that ticket's stream.
 func (t *Turnstile) change(by *transport.Conn, f func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -8,31 +8,39 @@ import (
 	"sluice/links/internal/totalorder"
 )
 
-// The signals of package totalorder travel in flow frames of the stream's link, between peers with Turns.
+// This file sends and receives the signals with which routers agree on the order of streamed messages (package totalorder
+// and stream_order.go). A signal travels as a property of a flow frame on the link that carries the message, and only
+// between peers with Peer.Turns. Upward signals go from an incoming link to the previous router, and downward signals from
+// an outgoing link to the next router.
+//
+// A link has at most one unsent signal, which a newer one replaces. The state of an ordered stream is guarded by the lock of
+// its incoming link's connection, so signals of outgoing links are posted to and from that connection.
 
 const (
-	keyTurn  = "\xa3\x0dx-opt-qd.turn" // ulong: the id of an ordered stream
-	propTurn = "sluice.turn"           // flow property: a totalorder.Signal
+	keyTurn  = "\xa3\x0dx-opt-qd.turn" // encoded key of the message annotation that holds the id (ulong) of an ordered stream
+	propTurn = "sluice.turn"           // name of the flow property that holds a totalorder.Signal
 )
 
-// signals is what a link has to say about its latest ordered stream.
+// signals is the signalling state of a link for its latest ordered stream. It is guarded by the lock of the link's
+// connection.
 type signals struct {
-	heard uint64            // the id in the last signal of the next router
-	due   totalorder.Signal // for the next flow
+	heard uint64            // stream id in the last signal from the next router; outgoing links only
+	due   totalorder.Signal // to be sent in the next flow frame; its Verb is 0 if there is none
 }
 
-// encode adds the signal that is due to the properties of f. S may be nil.
+// encode adds the unsent signal, if there is one, to the properties of f. The receiver s may be nil.
 func (s *signals) encode(f *frames.Flow) {
 	if s == nil || s.due.Verb == 0 {
 		return
 	}
 	d := encoding.NewDecoder(f.Properties)
-	items, others, _ := d.Map() // none if there is no map
+	items, others, _ := d.Map() // no items if f has no properties yet
 	b, properties := encoding.BeginMap(nil)
 	b = s.due.Append(encoding.AppendSymbol(append(b, others.Rest()...), propTurn))
 	f.Properties, s.due = encoding.EndMap(b, properties, items+2), totalorder.Signal{}
 }
 
+// decodeSignal returns the signal in the properties of f, and reports whether there is a well-formed one.
 func decodeSignal(f *frames.Flow) (totalorder.Signal, bool) {
 	value, found := encoding.Lookup(f.Properties, propTurn)
 	if !found {
@@ -41,7 +49,7 @@ func decodeSignal(f *frames.Flow) (totalorder.Signal, bool) {
 	return totalorder.Decode(&value)
 }
 
-// signal sends g to the previous router.
+// sendSignal sends g to the previous router. The caller holds the lock of the link's connection.
 func (r *Receiver) signal(g totalorder.Signal) {
 	if r.gone {
 		return
@@ -53,7 +61,8 @@ func (r *Receiver) signal(g totalorder.Signal) {
 	r.ep.WantFlow()
 }
 
-// hearSignal takes the signal in a flow of the previous router.
+// hearSignal handles the signal, if any, in a flow frame from the previous router. It ignores a signal that does not refer
+// to the message that is arriving.
 func (r *Receiver) hearSignal(f *frames.Flow) {
 	o := r.current.ordered
 	g, ok := decodeSignal(f)
@@ -61,7 +70,9 @@ func (r *Receiver) hearSignal(f *frames.Flow) {
 	case !ok || o == nil || o.Root() || g.ID != o.ID():
 	case g.Verb == totalorder.Recall:
 		o.recall(nil)
-	case g.Unordered && !o.forked: // nothing waits for it, so it may go back to be given to another worker
+	// The stream has ended at the previous router and has only one destination here. No other part waits for it, so it
+	// leaves the order, and may be returned and given to another receiver.
+	case g.Unordered && !o.forked:
 		o.end()
 	default:
 		o.FromPrevious(g, clock.Now())
@@ -69,22 +80,23 @@ func (r *Receiver) hearSignal(f *frames.Flow) {
 	}
 }
 
-// signal sends g to the next router, unless that has gone on to another stream. It may be called under
-// any lock.
+// sendSignal sends g to the next router, unless that router's last signal was about another stream. It may be called under
+// any lock; by is the connection whose lock the caller holds, or nil.
 func (s *Sender) signal(g totalorder.Signal, by *transport.Conn) {
 	s.conn.PostFunc(by, func() {
 		if s.gone || s.signals == nil || s.signals.heard != g.ID {
 			return
 		}
-		if g.Verb != totalorder.Recall || s.signals.due.Verb == 0 { // GO must not be lost, and a recall is repeated
+		// A recall must not replace an unsent signal: GO must not be lost, whereas a recall is repeated.
+		if g.Verb != totalorder.Recall || s.signals.due.Verb == 0 {
 			s.signals.due = g
 			s.ep.WantFlow()
 		}
 	})
 }
 
-// hearSignal takes the signal in a flow of the next router. A stream that has ended here keeps no state,
-// and leaves the order to the next routers.
+// hearSignal handles the signal, if any, in a flow frame from the next router. If the link is no longer writing that stream,
+// this router has no state for it. It then dismisses the signal, which leaves the ordering to the next routers.
 func (s *Sender) hearSignal(f *frames.Flow) {
 	g, ok := decodeSignal(f)
 	if !ok || !g.Upward() {

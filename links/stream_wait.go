@@ -6,29 +6,38 @@ import (
 	"sluice/links/internal/totalorder"
 )
 
-// A StreamWait says what the incomplete message on a link waits for. The zero value stands for no such message.
+// This file explains, for management, why the incomplete message on a link is not making progress. Such a message may have
+// parts at several addresses, each with its own obstacle, and the most significant obstacle is reported. The code only reads
+// state, and has no effect on forwarding.
+//
+// It runs under the lock of the link's connection. It briefly takes the locks of deliveries, addresses and next-hop
+// connections (Way), but never the lock of another transport connection, so its view of outgoing links is approximate.
+
+// A StreamWait describes why the incomplete message on a link is waiting. The zero value means that there is no such
+// message.
 type StreamWait struct {
-	// Cause is a value of the management attribute streamWaitsFor. An outgoing link knows only "sender".
+	// Cause is a value of the management attribute streamWaitsFor. For an outgoing link it can only be "sender".
 	Cause string
-	At    Address // where it waits; nil if it has not been forwarded
-	Link  *Sender // on which it waits; nil for none, or several
-	Since int64   // when it last made progress, by clock.Now; 0 if that is not known
+	At    Address // the address at which the message waits; nil if it has not been forwarded
+	Link  *Sender // the outgoing link on which it waits; nil if there is none, or there are several
+	Since int64   // clock.Now when it last made progress; 0 if that is not known
 }
 
-// A streamCause is a reason to wait. Where a message has several, the highest explains the others.
+// A streamCause is a reason why an incomplete message waits. If several apply, the highest value is reported, because it
+// explains the others.
 type streamCause uint8
 
 const (
-	waitsForSender     streamCause = iota // its next bytes
-	waitsToGather                         // likewise, before it is forwarded
+	waitsForSender     streamCause = iota // the sender has not sent the next bytes
+	waitsToGather                         // as waitsForSender, and the message has not been forwarded yet
 	waitsForSession                       // other links have filled the window of its session
-	waitsForBacklog                       // earlier messages of its link
-	waitsForRouter                        // a next router takes no more of it
-	waitsForReceiver                      // a receiver takes no more of it
-	waitsForEarlier                       // another stream has the receivers
-	waitsForOrder                         // the routers have not agreed on its number
+	waitsForBacklog                       // earlier messages of its link have to leave first
+	waitsForRouter                        // a next router accepts no more of it
+	waitsForReceiver                      // a receiver accepts no more of it
+	waitsForEarlier                       // another streamed message occupies the receivers
+	waitsForOrder                         // the routers have not yet agreed on its sequence number (stream_order.go)
 	waitsForPlacement                     // it has not reached all its addresses at the next routers
-	waitsForStreamLink                    // all those to the next router are taken
+	waitsForStreamLink                    // all links for streamed messages to the next router are in use
 	waitsForCredit                        // no receiver is ready for it
 )
 
@@ -38,7 +47,8 @@ var streamCauseNames = [...]string{
 	waitsForPlacement: "next-routers", waitsForStreamLink: "stream-link", waitsForCredit: "credit",
 }
 
-// reason is not empty if the stream knows better than frameWait why its link is held.
+// reason returns the wait reason of the incoming link if the cause is more specific than the result of Receiver.frameWait.
+// Otherwise it returns "".
 func (w StreamWait) reason() WaitReason {
 	switch w.Cause {
 	case streamCauseNames[waitsForOrder], streamCauseNames[waitsForPlacement]:
@@ -49,20 +59,22 @@ func (w StreamWait) reason() WaitReason {
 	return ""
 }
 
-// An obstacle keeps a part of a stream from going on.
+// An obstacle is the reason why one part of a streamed message cannot proceed, with the address and the outgoing link
+// concerned. Either may be nil.
 type obstacle struct {
 	cause streamCause
 	at    Address
 	link  *Sender
 }
 
+// raise replaces o with to if that has a higher cause.
 func (o *obstacle) raise(to obstacle) {
 	if to.cause > o.cause {
 		*o = to
 	}
 }
 
-// streamWait is for Status.
+// streamWait returns Status.Stream for an outgoing link.
 func (s *Sender) streamWait() StreamWait {
 	if _, awaits := s.Awaited(); awaits {
 		return StreamWait{Cause: streamCauseNames[waitsForSender], At: s.current.home()}
@@ -70,7 +82,7 @@ func (s *Sender) streamWait() StreamWait {
 	return StreamWait{}
 }
 
-// streamWait is for Status.
+// streamWait returns Status.Stream for an incoming link.
 func (r *Receiver) streamWait() StreamWait {
 	m := &r.current
 	if m.d == nil && r.backlog.Len() > 0 && r.backlog.Frames()[0].more {
@@ -80,7 +92,7 @@ func (r *Receiver) streamWait() StreamWait {
 		return StreamWait{}
 	}
 	o := obstacle{cause: r.inputCause(), at: m.d.At()}
-	// A previous router may hold the stream because of an obstacle here, before this link is held.
+	// A previous router may stop sending the message because of an obstacle here, even before this link is paused.
 	if m.state == messageForwarded && (r.Held() || r.peer.Router) {
 		o.raise(m.ordered.obstacle(o.at))
 		o.raise(r.obstacleOf(m.d))
@@ -91,7 +103,7 @@ func (r *Receiver) streamWait() StreamWait {
 	return StreamWait{Cause: streamCauseNames[o.cause], At: o.at, Link: o.link, Since: m.grewAt}
 }
 
-// inputCause is what the current message waits for if nothing is in the way of its parts.
+// inputCause returns the reason why the arriving message waits, assuming that none of its parts has an obstacle.
 func (r *Receiver) inputCause() streamCause {
 	switch {
 	case r.Held():
@@ -104,7 +116,8 @@ func (r *Receiver) inputCause() streamCause {
 	return waitsForSender
 }
 
-// obstacle is the round that the stream is in, if any. O may be nil.
+// obstacle returns the round of the ordering protocol that the stream is waiting for, or the zero obstacle if it is not
+// waiting for its sequence number. The receiver o may be nil.
 func (o *orderedStream) obstacle(at Address) obstacle {
 	if o == nil || !o.awaits.Load() {
 		return obstacle{}
@@ -119,7 +132,8 @@ func (o *orderedStream) obstacle(at Address) obstacle {
 	return found
 }
 
-// obstacleOf looks at the current message or one of its branches.
+// obstacleOf returns the highest obstacle of d, which is the arriving message or one of its branches (its deliveries at
+// other addresses).
 func (r *Receiver) obstacleOf(d *Delivery) (found obstacle) {
 	var stopped []obstacle
 	d.mu.Lock()
@@ -144,7 +158,8 @@ func (r *Receiver) obstacleOf(d *Delivery) (found obstacle) {
 	return found
 }
 
-// stoppedCause says why the link does not take more of a stream, as far as that shows without its connection's lock.
+// stoppedCause returns the reason why the outgoing link accepts no more of a streamed message, as far as that can be
+// determined without the lock of its connection.
 func (s *Sender) stoppedCause() streamCause {
 	switch {
 	case s.stream && s.way.isPending(s):
@@ -155,13 +170,15 @@ func (s *Sender) stoppedCause() streamCause {
 	return waitsForReceiver
 }
 
+// isPending reports whether the stream link s is waiting to be attached, because the connection has its maximum of such
+// links.
 func (w *Way) isPending(s *Sender) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Contains(w.pending, s)
 }
 
-// unboundCause says why an address has not chosen a receiver for a stream.
+// unboundCause returns the reason why an address has not chosen a receiver for a streamed message.
 func unboundCause(at Address) streamCause {
 	if a, ok := at.(RoutedAddress); ok {
 		switch outlets := a.Outlets(); {
@@ -174,6 +191,7 @@ func unboundCause(at Address) streamCause {
 	return waitsForCredit
 }
 
+// lacksStreamLinks reports whether the outlet leads to a router and uses as many stream links as it may.
 func (o *Outlet) lacksStreamLinks() bool {
 	return o.leadsToRouter() && o.busyLinks.Load() >= o.maxBusyLinks()
 }

@@ -5,44 +5,49 @@ import "sluice/amqp/encoding"
 // A Verb says what a Signal means. The values are those on the wire.
 type Verb uint32
 
-// The verbs of the two rounds, and one for later.
+// The verbs. Here and Bid travel up towards the root, which answers them with Ask and Go; the package comment explains them.
 const (
 	Here Verb = 1 + iota
 	Ask
 	Bid
 	Go
-	// Recall asks for a numbered stream back that no worker has begun, because one elsewhere is free.
+	// Recall asks the next router to return a numbered stream that no worker has begun, because a worker elsewhere is free.
 	Recall
 )
 
-// MaxNumber is the highest number of a stream. It keeps clocks from overflowing.
+// MaxNumber is the highest valid sequence number. It keeps a peer from making the counter of a Turnstile overflow.
 const MaxNumber = 1 << 62
 
-// A Signal is what one router tells another about a stream, on the link that carries it.
+// A Signal is a protocol message about one stream (a streamed message with several destinations). It is sent between
+// neighbouring routers, on the link that carries the stream.
 type Signal struct {
-	ID uint64
-	// Number is that of the stream. In Ask, it is the number of hops between the root and the sender.
+	ID uint64 // identifies the stream
+	// Number is the proposed sequence number in Bid, and the final one in Go. In Ask, it is the number of hops between the
+	// root and the router that sends the signal.
 	Number uint64
 	Verb   Verb
-	// Unordered says, upward, that the stream goes to a router which does not take part. Downward it says
-	// that the stream has ended at the sender of the signal, and needs no order for its sake.
+	// Unordered, in an upward signal, says that the stream also goes to a router which does not take part in the protocol.
+	// In a downward signal it says that the stream has ended at the router that sends the signal, so that this router no
+	// longer needs it to be ordered.
 	Unordered bool
 }
 
 // Upward reports whether the signal goes towards the root.
 func (g Signal) Upward() bool { return g.Verb == Here || g.Verb == Bid }
 
-// Answer is the reply to an upward signal from a router that has nothing to add.
+// Answer returns the reply to an upward signal from a router that has nothing to add: Ask for Here, and Go with the same
+// number for Bid.
 func (g Signal) Answer() Signal { return Signal{ID: g.ID, Number: g.Number, Verb: g.Verb + 1} }
 
-// Dismiss is Answer from a router where the stream has ended.
+// Dismiss returns the reply to an upward signal from a router at which the stream has ended. It is Answer with Unordered
+// set.
 func (g Signal) Dismiss() Signal {
 	g = g.Answer()
 	g.Unordered = true
 	return g
 }
 
-// Append encodes the signal as a list.
+// Append appends the signal to b, encoded as an AMQP list.
 func (g Signal) Append(b []byte) []byte {
 	b, list := encoding.BeginList(b)
 	b = encoding.AppendUlong(encoding.AppendUlong(b, g.ID), g.Number)
@@ -50,7 +55,8 @@ func (g Signal) Append(b []byte) []byte {
 	return encoding.EndList(b, list, 4)
 }
 
-// Decode reads a signal. It ignores further items, and reports false if the value is malformed.
+// Decode reads a signal, and reports whether it is well-formed. The fourth item of the list is optional, and further items
+// are ignored.
 func Decode(d *encoding.Decoder) (g Signal, ok bool) {
 	n, list, err := d.List()
 	if err != nil || n < 3 {

@@ -2,17 +2,24 @@ package totalorder
 
 import "slices"
 
-// A State says how far a Stream has come at one router.
+// This file is the state machine that one router runs for one stream (a streamed message with several destinations). The
+// routers of a stream form a tree. In each of the two rounds, a router waits for the signals of all its next routers,
+// combines them with its own state, and sends one signal up: HERE in the first round, and BID in the second. The root
+// answers with ASK and GO, which are passed down the tree. The package comment explains why.
+//
+// The state only moves forward, and the number never changes once it is final. A Stream is not safe for concurrent use.
+
+// A State says how far the protocol has progressed for a Stream at one router.
 type State uint8
 
 // The states, in their order.
 const (
-	never    State = iota // marks what cannot happen
-	Placing               // waits for its own parts to reach turnstiles, and for HERE from the next routers
-	Placed                // has said HERE, and waits for ASK
+	never    State = iota // marks a missing transition in the table
+	Placing               // waits for its local parts to enter sequencers, and for HERE from the next routers
+	Placed                // has sent HERE, and waits for ASK
 	Bidding               // waits for BID from the next routers
-	Offered               // has said BID, and waits for GO
-	Numbered              // has its number
+	Offered               // has sent BID, and waits for GO
+	Numbered              // has its final number
 	Ended                 // is complete or aborted here, and needs no number
 )
 
@@ -27,7 +34,8 @@ const (
 	events
 )
 
-// transitions says what follows. Events that are not there are ignored, since other routers cause some.
+// transitions gives the next state for each state and event. An event that is not listed is ignored and is no error, since
+// other routers cause some of the events.
 var transitions = [...][events]State{
 	Placing:  {allPlaced: Placed, ended: Ended},
 	Placed:   {asked: Bidding, ended: Ended},
@@ -37,42 +45,44 @@ var transitions = [...][events]State{
 	Ended:    {},
 }
 
-// A Router is what a Stream needs from the router that it is at. K names a link to a next router.
+// A Router provides a Stream with the operations of the local router. K identifies a link to a next router.
 type Router[K comparable] interface {
-	// Survey says where the stream goes from here.
+	// Survey returns where the stream currently goes from this router.
 	Survey() Parts[K]
-	// Bid has the stream bid at its turnstiles, and returns the highest number.
+	// Bid obtains a proposed number from each local Turnstile (sequencer) that the stream has entered, and returns the
+	// highest.
 	Bid() uint64
-	// Commit gives it its final number there.
+	// Commit gives the stream its final number at the local sequencers.
 	Commit(number uint64)
 	// Up sends a signal to the previous router, and Down to a next one.
 	Up(Signal)
 	Down(K, Signal)
-	// Cut aborts the stream on the link to a next router. Abort does so at this router.
+	// Cut aborts the stream on the link to one next router. Abort aborts it at this router, for all its destinations.
 	Cut(K)
 	Abort()
 }
 
-// Parts are the ways on from one router.
+// Parts describes where a stream goes from one router. A part is the stream at one of the router's addresses.
 type Parts[K comparable] struct {
-	Next      []K  // links to routers that take part
-	Waiting   bool // a part is neither at a turnstile nor on such a link
-	Gone      bool // there are none, and the previous router is told so by an outcome
-	Unordered bool // see Signal
+	Next      []K  // links to next routers that take part in the protocol
+	Waiting   bool // some part has neither entered a sequencer nor been bound to a link
+	Gone      bool // no part is left, and the previous router learns that from the message's outcome
+	Unordered bool // some part goes to a router that does not take part in the protocol
 }
 
-// A Stream is the state of one message at one router, from its head to its end.
+// A Stream is the protocol state of one message at one router, from the arrival of its beginning until it is complete or
+// aborted.
 type Stream[K comparable] struct {
 	router    Router[K]
 	id        uint64
-	root      bool
+	root      bool // this is the first router at which the stream has several destinations
 	state     State
-	unordered bool
-	number    uint64       // 0 until it is final
-	depth     uint64       // hops from the root
-	askedAt   int64        // when the second round began
-	roundTrip int64        // how long it took
-	next      map[K]Signal // the last signal from or to each next router that is in the rounds
+	unordered bool         // this router or one below it has reported Parts.Unordered
+	number    uint64       // the sequence number; 0 until it is final
+	depth     uint64       // number of hops from the root
+	askedAt   int64        // when ASK arrived, which begins the second round
+	roundTrip int64        // nanoseconds from ASK to GO
+	next      map[K]Signal // the last signal from or to each next router that takes part in the rounds
 }
 
 // NewStream returns a stream in the state Placing.
@@ -83,21 +93,23 @@ func NewStream[K comparable](r Router[K], id uint64, root bool) *Stream[K] {
 // ID identifies the stream at all its routers.
 func (s *Stream[K]) ID() uint64 { return s.id }
 
-// Root reports whether the stream has got its id at this router.
+// Root reports whether this router is the stream's root, which has given it its id.
 func (s *Stream[K]) Root() bool { return s.root }
 
-// State is the present state.
+// State returns the current state.
 func (s *Stream[K]) State() State { return s.state }
 
-// Unordered reports whether the stream can still deadlock, through a router that does not take part.
+// Unordered reports whether the stream can still deadlock, because it goes to a router that does not take part in the
+// protocol.
 func (s *Stream[K]) Unordered() bool { return s.unordered }
 
-// Number is the final number; 0 until there is one.
+// Number returns the final sequence number, or 0 if there is none yet.
 func (s *Stream[K]) Number() uint64 { return s.number }
 
-// RoundTrip is how long the second round took; 0 before its end.
+// RoundTrip returns how long the second round took, in nanoseconds, or 0 if it has not ended.
 func (s *Stream[K]) RoundTrip() int64 { return s.roundTrip }
 
+// step applies an event, and reports whether the current state has a transition for it.
 func (s *Stream[K]) step(e event) bool {
 	next := transitions[s.state][e]
 	if next != never {
@@ -106,7 +118,8 @@ func (s *Stream[K]) step(e event) bool {
 	return next != never
 }
 
-// Review ends the present round if nothing is missing. It is called whenever the parts have changed.
+// Review sends this router's signal for the current round, HERE or BID, if all local parts and all next routers are ready.
+// The caller invokes it whenever the result of Router.Survey may have changed.
 func (s *Stream[K]) Review(now int64) {
 	switch s.state {
 	case Placing:
@@ -135,7 +148,7 @@ func (s *Stream[K]) Review(now int64) {
 func (s *Stream[K]) isSilent(k K) bool { return s.next[k].Verb == 0 }
 func (s *Stream[K]) owesBid(k K) bool  { return s.next[k].Verb == Ask }
 
-// report passes the result of a round up. The root answers itself.
+// report sends the result of a round to the previous router. The root has none, and answers the signal itself.
 func (s *Stream[K]) report(g Signal, now int64) {
 	if s.root {
 		s.hear(g.Answer(), now)
@@ -144,17 +157,18 @@ func (s *Stream[K]) report(g Signal, now int64) {
 	}
 }
 
-// FromPrevious takes a signal of the previous router.
+// FromPrevious handles a signal from the previous router. It ignores signals for other streams.
 func (s *Stream[K]) FromPrevious(g Signal, now int64) {
 	if !s.root && g.ID == s.id {
 		if g.Verb == Ask {
 			g.Number++
 		}
-		g.Unordered = false // it has not ended here
+		g.Unordered = false // the stream has not ended at this router, so the flag must not be passed down
 		s.hear(g, now)
 	}
 }
 
+// handleDownward handles ASK or GO, and passes it on to the next routers. A final number above MaxNumber aborts the stream.
 func (s *Stream[K]) hear(g Signal, now int64) {
 	switch {
 	case g.Verb == Ask && s.step(asked):
@@ -170,7 +184,7 @@ func (s *Stream[K]) hear(g Signal, now int64) {
 	}
 }
 
-// passDown sends g to the next routers that have said the verb.
+// passDown sends g to each next router whose last signal had the verb said.
 func (s *Stream[K]) passDown(said Verb, g Signal) {
 	for k, last := range s.next {
 		if last.Verb == said {
@@ -180,14 +194,15 @@ func (s *Stream[K]) passDown(said Verb, g Signal) {
 	}
 }
 
-// Fits reports whether g is a late bid that leaves the stream in the agreed order: no stream with a higher
-// number can have passed the turnstiles behind the bidder.
+// Fits reports whether g is a late bid that leaves the numbered stream in the agreed order. That is so if the bid is no
+// higher than the stream's number, because no stream with a higher number can then have passed the bidder's sequencers.
 func (s *Stream[K]) Fits(g Signal) bool {
 	return s.state == Numbered && g.Verb == Bid && g.Number <= s.number
 }
 
-// FromNext takes a signal of a next router. One that has missed the first round gets the stream's number, or
-// one of its own if there is none yet.
+// FromNext handles a signal from the next router k. A router that has missed the first round is answered at once: it gets
+// the stream's final number, or its own bid if there is no final number yet. A router that proposes a number above MaxNumber
+// during the rounds is cut off.
 func (s *Stream[K]) FromNext(k K, g Signal, now int64) {
 	inFirstRound := g.Verb == Here && s.state <= Placed
 	inSecondRound := g.Verb == Bid && s.state == Bidding && s.owesBid(k)
@@ -204,6 +219,7 @@ func (s *Stream[K]) FromNext(k K, g Signal, now int64) {
 	}
 }
 
+// answerLate answers an upward signal that does not belong to the current round.
 func (s *Stream[K]) answerLate(k K, g Signal) {
 	if g.Verb == Bid && s.number != 0 {
 		g.Number = s.number
@@ -213,7 +229,7 @@ func (s *Stream[K]) answerLate(k K, g Signal) {
 		return
 	}
 	if g.Verb == Bid && s.state == Numbered {
-		s.remember(k, g.Answer()) // for End
+		s.remember(k, g.Answer()) // so that End notifies this router too
 	}
 	s.router.Down(k, g.Answer())
 }
@@ -225,13 +241,15 @@ func (s *Stream[K]) remember(k K, g Signal) {
 	s.next[k] = g
 }
 
+// cut aborts the stream on the link to k, and continues the round without that router.
 func (s *Stream[K]) cut(k K, now int64) {
 	delete(s.next, k)
 	s.router.Cut(k)
 	s.Review(now)
 }
 
-// End is for a stream that is complete or aborted here. The next routers go on without this one.
+// End is called when the stream is complete or aborted at this router. It notifies the next routers that are waiting for an
+// answer or have been sent GO, so that they continue without this router.
 func (s *Stream[K]) End() {
 	if !s.step(ended) {
 		return
@@ -247,11 +265,13 @@ func (s *Stream[K]) End() {
 	s.next = nil
 }
 
-// maxDepth is the number of hops over which deadlines differ.
+// maxDepth is the distance from the root, in hops, beyond which the deadlines in Expire get no shorter.
 const maxDepth = 8
 
-// Expire gives up on neighbours that have not answered in the second round, since the stream's bids
-// block others. Routers further from the root do so sooner, so that only the silent one loses its copy.
+// Expire gives up on neighbours that have not answered in the second round, because the stream's bids block other streams in
+// the meantime. Without GO from the previous router the stream is aborted, and a next router that owes its BID is cut off.
+// The deadline for bids is shorter at routers further from the root, so that only the silent router loses its copy, and not
+// the routers that are waiting for it.
 func (s *Stream[K]) Expire(now, timeout int64) {
 	waited := now - s.askedAt
 	switch s.state {

@@ -11,7 +11,7 @@ import (
 	"sluice/amqp/transport"
 )
 
-// The names of the balances that stand for many addresses.
+// The names under which the balances that combine many addresses are reported.
 const (
 	otherAddresses = "(other addresses)"
 	otherTopics    = "(other topics)"
@@ -19,51 +19,60 @@ const (
 
 const (
 	ledgerShards = 32
-	// maxUnusedBytes bounds, for each shard, the balances that no address uses. Healthy ones get half of it, so that
-	// they leave room for failures. A balance whose address has gone may exceed it while messages are under way.
+	// maxUnusedBytes limits, for each shard, the memory of the balances that no address uses. Balances without failures are
+	// admitted only up to half of it, so that they leave room for balances with failures. A balance whose address has been
+	// removed may exceed the limit while it has messages under way.
 	maxUnusedBytes = 40 << 10
-	balanceBytes   = 300 // besides its name and last failure
+	balanceBytes   = 300 // estimated memory of a balance, without its name and its last failure
 
-	// How long an unused balance stays after its last change.
+	// How long an unused balance is kept after its last change: without failures, with failures, and when more than three
+	// quarters of the room for its kind is taken.
 	healthyRetention = time.Minute
 	failedRetention  = 10 * time.Minute
 	crowdedRetention = 10 * time.Second
 )
 
-// A Ledger has the balances of a router by name. They outlast their addresses, and also exist for names without one.
-// Its methods may be called under any lock.
+// A Ledger holds the balances (the message counters) of a router by address name. A balance outlasts its address for a
+// while, and can also exist for a name that never had an address, so that an operator can see where messages were lost.
+//
+// A balance is "unused" while no address has acquired it. Clients can send to any number of names, so the memory of unused
+// balances is limited, and they expire. Messages for which there is no room are counted under "(other addresses)". The
+// counts of a removed balance stay in the router's total.
+//
+// The names are spread over shards, each with its own lock. The methods may be called under any other lock.
 type Ledger struct {
-	nameOf func(address string) string
+	nameOf func(address string) string // the argument of NewLedger
 	seed   maphash.Seed
 	shards [ledgerShards]ledgerShard
-	topics Balance
+	topics Balance // reported as otherTopics
 }
 
+// A ledgerShard holds the balances whose names hash to it.
 type ledgerShard struct {
-	overflow Balance
-	failed   atomic.Bool // see HasNewFailures
+	overflow Balance     // counts the names for which the shard has no room
+	failed   atomic.Bool // a failure has been counted since the last HasNewFailures
 
-	mu          mutex[ledgerShard] // guards the fields below
-	balances    map[string]*Balance
-	peak        int // length of balances
-	unused      map[*Balance]activity
-	unusedBytes int
-	removed     BalanceCounts
+	mu          mutex[ledgerShard]    // guards the fields below
+	balances    map[string]*Balance   // all balances, used and unused, by name
+	peak        int                   // greatest length of balances since the maps were last rebuilt
+	unused      map[*Balance]activity // the balances that no address has acquired
+	unusedBytes int                   // estimated memory of the unused balances
+	removed     BalanceCounts         // sum of the balances that have expired
 }
 
-// An activity is when a sweep has last seen a balance change.
+// An activity records when Expire last saw an unused balance change.
 type activity struct {
-	events uint64
+	events uint64 // sum of the balance's received, failed and failed-attempt counts at that time
 	at     time.Time
 }
 
-// An accountedHandler is the handler of a connection whose messages count.
+// An accountedHandler is the handler of a connection whose messages are counted.
 type accountedHandler interface {
 	Ledger() *Ledger
 	UserName() string
 }
 
-// LedgerOf returns the ledger of a connection's router; nil if there is none.
+// LedgerOf returns the ledger of the router to which conn belongs, or nil if the connection's messages are not counted.
 func LedgerOf(conn *transport.Conn) *Ledger {
 	if h, ok := conn.Handler().(accountedHandler); ok {
 		return h.Ledger()
@@ -71,7 +80,8 @@ func LedgerOf(conn *transport.Conn) *Ledger {
 	return nil
 }
 
-// NewLedger returns an empty ledger. NameOf returns the name under which an address counts, or "" if it does not.
+// NewLedger returns an empty ledger. The function nameOf returns the name under which an address is counted, or "" if the
+// address is not counted.
 func NewLedger(nameOf func(address string) string) *Ledger {
 	l := &Ledger{nameOf: nameOf, seed: maphash.MakeSeed()}
 	l.topics.shard = &l.shards[0]
@@ -87,10 +97,12 @@ func (l *Ledger) shard(name string) *ledgerShard {
 	return &l.shards[maphash.String(l.seed, name)%ledgerShards]
 }
 
-// Topics is the balance of all topics without links. What they discard counts by name.
+// Topics returns the combined balance of all topics that have no links. Messages that these topics discard are counted under
+// the topic's own name instead.
 func (l *Ledger) Topics() *Balance { return &l.topics }
 
-// Acquire returns the balance of an address, which stays until Release; nil if the address does not count.
+// Acquire returns the balance of an address, creating it if necessary, and keeps it from expiring until Release is called.
+// It returns nil if the address is not counted.
 func (l *Ledger) Acquire(address string) *Balance {
 	name := l.nameOf(address)
 	if name == "" {
@@ -109,7 +121,8 @@ func (l *Ledger) Acquire(address string) *Balance {
 	return b
 }
 
-// Release undoes Ledger.Acquire.
+// Release undoes one call of Ledger.Acquire. After the last one, the balance is kept as unused if it has messages under way,
+// or if it has counted something and there is room. Otherwise its counts move to "(other addresses)".
 func (b *Balance) Release() {
 	s := b.shard
 	s.mu.Lock()
@@ -130,15 +143,16 @@ func (b *Balance) Release() {
 	s.overflow.failedAttempts.Add(c.FailedAttempts)
 }
 
-// AddDropped counts n messages for an address that are lost without being a Delivery.
+// AddDropped counts n messages for an address as received and dropped. It is for losses that have no Delivery.
 func (l *Ledger) AddDropped(address string, n int) {
 	if b := l.find(address, true); b != nil {
 		b.addEnded(FateDropped, uint64(n))
 	}
 }
 
-// find returns the balance of an address, or that of all for which there is no room; nil if the address does not count.
-// The caller counts in it at once.
+// find returns the balance of an address, and creates an unused one if necessary. The argument failed says that a failure is
+// about to be counted, for which there is more room. Without room, find returns the shard's overflow balance, and for an
+// address that is not counted it returns nil. The caller must count in the balance at once, since an idle one expires.
 func (l *Ledger) find(address string, failed bool) *Balance {
 	name := l.nameOf(address)
 	if name == "" {
@@ -158,7 +172,7 @@ func (l *Ledger) find(address string, failed bool) *Balance {
 	return b
 }
 
-// findBytes is find, and does not allocate for a name that the ledger has.
+// findBytes is like find, but does not allocate if the ledger already has a balance with this name.
 func (l *Ledger) findBytes(address []byte, failed bool) *Balance {
 	s := &l.shards[maphash.Bytes(l.seed, address)%ledgerShards]
 	s.mu.Lock()
@@ -170,8 +184,8 @@ func (l *Ledger) findBytes(address []byte, failed bool) *Balance {
 	return l.find(string(address), failed)
 }
 
-// Each calls f, under no lock, for each name that has counted something. It returns the sum of all that the router has
-// ever counted.
+// Each calls f for each name that has counted something, without holding a lock of the ledger. It returns the sum of
+// everything that the router has ever counted, including expired balances.
 func (l *Ledger) Each(f func(name string, c BalanceCounts, last *Failure)) (total BalanceCounts) {
 	visit := func(name string, c BalanceCounts, last *Failure) {
 		if c != (BalanceCounts{}) {
@@ -197,7 +211,8 @@ func (l *Ledger) Each(f func(name string, c BalanceCounts, last *Failure)) (tota
 	return total
 }
 
-// HasNewFailures reports whether a message or an attempt has failed since the last call. A discarded message is no failure.
+// HasNewFailures reports whether a message or a delivery attempt has failed since the last call. A discarded message is not
+// a failure here.
 func (l *Ledger) HasNewFailures() (found bool) {
 	for i := range l.shards {
 		found = l.shards[i].failed.Swap(false) || found
@@ -233,13 +248,15 @@ func (s *ledgerShard) expire(now time.Time) {
 			s.removed.Add(c)
 		}
 	}
-	if len(s.balances) < s.peak/4 { // maps do not shrink
+	if len(s.balances) < s.peak/4 { // Go maps do not shrink, so they are rebuilt
 		s.balances = maps.Collect(maps.All(s.balances))
 		s.unused = maps.Collect(maps.All(s.unused))
 		s.peak = len(s.balances)
 	}
 }
 
+// retention returns how long an idle, unused balance with or without failures is kept. The caller holds s.mu, as it does for
+// hasRoom, add, listUnused and unlistUnused.
 func (s *ledgerShard) retention(failed bool) time.Duration {
 	switch {
 	case s.unusedBytes > unusedLimit(failed)*3/4:
@@ -257,6 +274,7 @@ func unusedLimit(failed bool) int {
 	return maxUnusedBytes / 2
 }
 
+// hasRoom reports whether one more unused balance with this name, with or without failures, fits into the shard.
 func (s *ledgerShard) hasRoom(name string, failed bool) bool {
 	return s.unusedBytes+balanceBytes+len(name) <= unusedLimit(failed)
 }

@@ -8,68 +8,79 @@ import (
 	"sluice/amqp/transport"
 )
 
-// A subscription has to be in force wherever its client's later messages arrive, or an answer to them could
-// miss it. So these messages wait in stage one until the routers that they go to have confirmed the
-// subscription. Nothing is asked before the client sends, and then only about the addresses that it sends to.
+// This file keeps a client's messages from overtaking its own new subscription. A client may subscribe and then send a
+// request whose answer is published to that subscription. If the request reached a router that did not know the subscription
+// yet, the answer would be lost.
+//
+// For fenceTime after a subscription, the connection therefore has a fence: a new message waits unprocessed in its link's
+// backlog until the routers that it goes to have confirmed the subscription. No confirmation is requested before the client
+// sends, and then only for the addresses that it sends to. If the link ends in the meantime, its messages go on waiting in a
+// detachedLink.
+//
+// All state in this file is guarded by the lock of the client's connection.
 
 const (
-	// fenceTime is for how long a subscription is new. After that it counts as in force everywhere, so it
-	// bounds every wait.
+	// fenceTime is how long a subscription counts as new. After that it is assumed to be in force everywhere, so this time
+	// limits every wait.
 	fenceTime = 3 * time.Second
 
-	// Beyond maxFenceAddresses after one subscription, or for a name over maxFenceName bytes, one
-	// confirmation is asked of all routers.
+	// A single confirmation by all routers is requested instead of one for each address if the client sends to more than
+	// maxFenceAddresses addresses after one subscription, or to a name longer than maxFenceName bytes.
 	maxFenceAddresses = 64
 	maxFenceName      = 1024
 
-	// maxWithheldBytes bounds the messages that wait on the departed links of a connection. Others go at once.
+	// maxWithheldBytes limits the bytes that wait for confirmations on the ended links of one connection. The messages of a
+	// link that would exceed it are forwarded at once.
 	maxWithheldBytes = 16 << 20
 )
 
-// A Confirmer finds out when the subscriptions that its router has now are in force wherever messages to an
-// address arrive; everywhere, if the address is empty.
+// A Confirmer finds out when the current subscriptions of its router are in force at all routers where messages to an
+// address arrive. An empty address stands for all routers.
 type Confirmer interface {
-	// Confirm returns false if they are already. Otherwise done is called later, under any locks, or never.
-	// Anonymous says that a message has named the address, and not its link.
+	// Confirm returns false if the subscriptions are in force already. Otherwise done is called later, under any locks, or
+	// is never called. The argument anonymous says that the address comes from a message rather than from its link's target.
 	Confirm(to string, anonymous bool, done func()) (waits bool)
 }
 
-// A fence is what a connection knows of its latest subscription. It is guarded by the connection's lock.
+// A fence holds the confirmations that a connection has requested since its latest subscription.
 type fence struct {
 	confirmer Confirmer
-	until     int64 // clock.Now at which the subscription is no longer new; 0 if it is not
-	asked     map[fenceKey]*confirmation
-	withheld  int64 // bytes
+	until     int64                      // clock.Now at which the subscription is no longer new; 0 if the fence is inactive
+	asked     map[fenceKey]*confirmation // the confirmations requested so far, pending or ended
+	withheld  int64                      // bytes that wait on ended links
 }
 
+// A fenceKey holds the arguments of Confirmer.Confirm. The zero value stands for the confirmation by all routers.
 type fenceKey struct {
 	to        string
 	anonymous bool
 }
 
-// A confirmation is what messages to one address wait for.
+// A confirmation is one request to the Confirmer, for which the messages to an address wait.
 type confirmation struct {
-	ended   bool
+	ended   bool // the subscription has been confirmed, or fenceTime has passed
 	waiters []fenced
 }
 
-// What is fenced goes on when a confirmation has ended.
+// A confirmationWaiter is notified when a confirmation that it waits for has ended.
 type fenced interface{ confirmed() }
 
 func (c *confirmation) pending() bool { return c != nil && !c.ended }
 
-// Subscribed tells that the peer has got a new subscription. It is called under the lock of c.
-func (p *Peer) Subscribed(c *transport.Conn, by Confirmer) {
+// Subscribed records that the peer has made a new subscription. It starts a new fence, in which earlier confirmations do not
+// count. The caller holds the lock of c, the peer's connection.
+func (p *Peer) Subscribed(c *transport.Conn, confirmer Confirmer) {
 	if p.fence == nil {
 		p.fence = new(fence)
 	}
-	p.fence.confirmer, p.fence.until, p.fence.asked = by, c.Now+int64(fenceTime), nil
+	p.fence.confirmer, p.fence.until, p.fence.asked = confirmer, c.Now+int64(fenceTime), nil
 }
 
-// active reports whether messages may have to wait. F may be nil.
+// active reports whether new messages may have to wait. The receiver f may be nil.
 func (f *fence) active() bool { return f != nil && f.until != 0 }
 
-// await returns what a message to this address has to wait for, and has w told of its end; nil for nothing.
+// await returns the confirmation for which a message to key has to wait, requesting it if necessary, and registers w to be
+// notified of its end. It returns nil if the message need not wait.
 func (f *fence) await(conn *transport.Conn, key fenceKey, w fenced) *confirmation {
 	if all := f.asked[fenceKey{}]; conn.Now >= f.until || all != nil && all.ended {
 		f.until, f.asked = 0, nil
@@ -92,8 +103,9 @@ func (f *fence) await(conn *transport.Conn, key fenceKey, w fenced) *confirmatio
 	return c
 }
 
-// ask begins a confirmation. The answer fires its timer early, so that it ends in one way, and under no
-// lock of whoever has answered.
+// ask requests a confirmation, with a timer that ends it when the fence expires. The answer only makes that timer fire
+// early. A confirmation that has to be awaited thus always ends in the timer's function, under the connection's lock and
+// under none of the locks that the answering code holds.
 func (f *fence) ask(conn *transport.Conn, key fenceKey) *confirmation {
 	c := new(confirmation)
 	timer := conn.After(time.Duration(f.until-conn.Now), c.end)
@@ -116,7 +128,7 @@ func (c *confirmation) end(*transport.Conn) {
 	}
 }
 
-// awaitConfirmation notes in the first frame of a message what that has to wait for.
+// awaitConfirmation stores in the first frame of a message the confirmation, if any, for which the message has to wait.
 func (r *Receiver) awaitConfirmation(first *waitingFrame) {
 	key := fenceKey{r.info.Address, r.anonymous}
 	if r.anonymous {
@@ -125,7 +137,8 @@ func (r *Receiver) awaitConfirmation(first *waitingFrame) {
 	first.awaits = r.peer.fence.await(r.Conn(), key, r)
 }
 
-// to is the address that the first frame of a message names; empty if the frame leaves that in doubt.
+// to returns the address that the first frame of a message names. It returns "" if the frame alone does not determine the
+// address, for example because annotations might override it.
 func (f *waitingFrame) to(p *Peer) string {
 	b := f.payload.Bytes()
 	env, err := messaging.Scan(b, messaging.SectionProperties)
@@ -136,7 +149,7 @@ func (f *waitingFrame) to(p *Peer) string {
 	return string(to)
 }
 
-// confirmed implements fenced.
+// confirmed implements confirmationWaiter. It resumes the link.
 func (r *Receiver) confirmed() {
 	if !r.gone {
 		r.resume()
@@ -144,15 +157,17 @@ func (r *Receiver) confirmed() {
 	}
 }
 
-// A departure is a link that has ended while its messages waited for confirmations. They have left stage one, and
-// stay in its batch. Its address is told of the end behind them.
+// A detachedLink stands in for an incoming link that has ended while its messages were waiting for confirmations. The
+// messages have been moved from the link's backlog to its batch, which is not forwarded while Receiver.withheld is set. The
+// address learns of the end of the link only after these messages.
 type departure struct {
 	r       *Receiver
-	pending int // confirmations
-	bytes   int64
+	pending int   // number of confirmations that have not ended
+	bytes   int64 // the link's contribution to fence.withheld
 }
 
-// withhold keeps the messages of a link that ends from being forwarded, if they still have to wait.
+// withhold is called when the link ends. If its messages still have to wait for confirmations, it keeps them from being
+// forwarded, unless that would exceed maxWithheldBytes or the router is short of memory.
 func (r *Receiver) withhold() {
 	f := r.peer.fence
 	if f == nil || f.withheld+r.backlog.Bytes() > maxWithheldBytes || r.holder().Pool().Short() {
@@ -172,7 +187,8 @@ func (r *Receiver) withhold() {
 	}
 }
 
-// confirmed implements fenced.
+// confirmed implements confirmationWaiter. After the last confirmation it forwards the messages, and completes the end of
+// the link.
 func (d *departure) confirmed() {
 	if d.pending--; d.pending == 0 {
 		d.r.peer.fence.withheld -= d.bytes

@@ -10,17 +10,24 @@ import (
 	"sluice/buffers"
 )
 
-// What a link sends in a transaction is held until the commit (transaction.go), unless its address is at the
-// broker of the transaction. Then it is a posting (§4.4.1): a Delivery like any other, which goes to the broker at once
-// with the transactional state. The discharge waits for its end.
+// This file handles messages that a client sends in a transaction. Normally the router holds such a message until the commit
+// (transaction.go). If the message's address is at the broker that runs the transaction, the message is a posting (§4.4.1)
+// instead: an ordinary Delivery that goes to the broker at once, with the transactional state. The discharge waits until all
+// postings have ended.
+//
+// On an anonymous link, the choice depends on the address in the message. The link therefore buffers the first frames in a
+// head until the address has arrived.
+//
+// The code for incoming links runs under the lock of the client's connection.
 
-// A Posting ties a Delivery to its transaction. Its methods are called under any locks.
+// A Posting ties a Delivery to its transaction. Its methods may be called under any locks.
 type Posting interface {
 	// TransferState returns the state with which the message goes to the broker.
 	TransferState() messaging.DeliveryState
-	// State returns the transactional state in which the client hears of an outcome.
+	// State wraps an outcome in the transactional state in which it is reported to the client.
 	State(outcome messaging.DeliveryState) messaging.DeliveryState
-	// Judge returns the outcome in a state, which need not be transactional. The first terminal one counts.
+	// Judge returns the outcome that a state contains; the state need not be transactional. The first terminal outcome is
+	// recorded as the result of the posting.
 	Judge(messaging.DeliveryState) (outcome messaging.DeliveryState)
 	// Void reports whether the transaction will not be committed, so that the message must not be sent.
 	Void() bool
@@ -28,7 +35,7 @@ type Posting interface {
 	End()
 }
 
-// Posting is nil unless the message belongs to a transaction.
+// Posting returns the Posting of the message, or nil if the message is not a posting.
 func (d *Delivery) Posting() Posting {
 	if d.posting == nil {
 		return nil
@@ -36,7 +43,8 @@ func (d *Delivery) Posting() Posting {
 	return d.posting.Posting
 }
 
-// ArrivingPosting returns that of the message whose last frame has not come; nil if there is none.
+// ArrivingPosting returns the Posting of the message on this link whose last frame has not arrived. It returns nil if there
+// is no such message, or if that message is not a posting.
 func (r *Receiver) ArrivingPosting() Posting {
 	for _, f := range slices.Backward(r.backlog.Frames()) {
 		switch {
@@ -52,31 +60,32 @@ func (r *Receiver) ArrivingPosting() Posting {
 	return r.current.d.Posting()
 }
 
-// A posting keeps a Posting in one word of a Delivery.
+// A posting wraps the interface value, so that a Delivery needs only one word to refer to it.
 type posting struct{ Posting }
 
-// heads are the messages of a connection's transactions whose address has not arrived yet.
+// heads holds, for each anonymous link of a connection, the transactional message whose address has not arrived yet.
 type heads map[*Receiver]*head
 
-// A head is the frames of such a message, as one.
+// A head is the beginning of a transactional message whose address has not arrived yet. Its frames are merged into one.
 type head struct {
-	transfer frames.Transfer
-	bytes    []byte
-	nextLook int    // doubles, so that the cost is linear
-	charged  int64  // to the connection
-	done     func() // see Transactions.Begun
+	transfer frames.Transfer // the fields of the merged frame
+	bytes    []byte          // the payload so far
+	nextLook int             // length at which to scan for the address again; it doubles, so the total cost is linear
+	charged  int64           // bytes of memory charged to the connection
+	done     func()          // the result of Transactions.Begun
 }
 
-// weigh brings the memory that is charged for h up to date.
+// chargeMemory brings the memory that is charged for h up to date.
 func (h *head) weigh(to *buffers.Holder) {
 	size := int64(cap(h.bytes) + len(h.transfer.State.Raw))
 	to.Charge(size - h.charged)
 	h.charged = size
 }
 
-// sortTransactional takes a frame of a transaction on an anonymous link.
+// sortTransactional handles a frame of a transactional message on an anonymous link. It buffers frames until the address is
+// known, the message ends, or maxEnvelope bytes have arrived, and then passes them to postOrHold as one first frame.
 func (r *Receiver) sortTransactional(t *frames.Transfer, payload buffers.Slice, first bool) error {
-	r.run = nil // Join would take the next transfer, which has the same state
+	r.run = nil // otherwise Join would add the next transfer, which has the same state, to the open batch
 	h, b := r.peer.heads.of(r), payload.Bytes()
 	switch {
 	case h != nil:
@@ -113,7 +122,9 @@ func (r *Receiver) sortTransactional(t *frames.Transfer, payload buffers.Slice, 
 	return r.postOrHold(t, payload, true, to)
 }
 
-// postOrHold takes a frame of a transaction whose address is known. To is nil unless the link is anonymous.
+// postOrHold handles a frame of a transactional message whose address is known. If the first frame turns out to be that of a
+// posting, the message takes the normal path; otherwise the frame goes to the transaction to be held. The argument to is the
+// message's address on an anonymous link, and nil on other links.
 func (r *Receiver) postOrHold(t *frames.Transfer, payload buffers.Slice, first bool, to []byte) error {
 	addressed := !r.anonymous || len(to) > 0
 	if f, ok := r.forward.(Poster); ok && first && addressed && !t.Aborted {
@@ -125,7 +136,8 @@ func (r *Receiver) postOrHold(t *frames.Transfer, payload buffers.Slice, first b
 	return r.holdTransactional(t, payload, first)
 }
 
-// destinationIn returns the address of the message that begins with b. Known is false if more of it is needed.
+// destinationIn returns the to field of the message that begins with b, or nil if it has none. The result known is false if
+// more of the message is needed to decide.
 func destinationIn(b []byte, format uint32) (to []byte, known bool) {
 	if format != 0 {
 		return nil, true
@@ -137,7 +149,7 @@ func destinationIn(b []byte, format uint32) (to []byte, known bool) {
 	return to, !errors.Is(err, messaging.ErrIncomplete)
 }
 
-// of returns the head that is arriving on r; nil for none. M may be nil.
+// of returns the head that is being buffered for r, or nil. The receiver m may be nil.
 func (m *heads) of(r *Receiver) *head {
 	if m == nil {
 		return nil
@@ -145,6 +157,7 @@ func (m *heads) of(r *Receiver) *head {
 	return (*m)[r]
 }
 
+// keepHead starts a head for r with a copy of the first frame, and announces the message to the transaction.
 func (p *Peer) keepHead(r *Receiver, t *frames.Transfer, b []byte) *head {
 	if p.heads == nil {
 		p.heads = &heads{}
@@ -158,13 +171,14 @@ func (p *Peer) keepHead(r *Receiver, t *frames.Transfer, b []byte) *head {
 	return h
 }
 
+// forgetHead removes the link's head, and undoes its memory charge and its announcement.
 func (r *Receiver) forgetHead(h *head) {
 	delete(*r.peer.heads, r)
 	r.holder().Charge(-h.charged)
 	h.done()
 }
 
-// dropHead fails the transaction of a message whose link has ended before its address was known.
+// dropHead discards the head, if any, of a link that has ended, and fails the message's transaction.
 func (r *Receiver) dropHead() {
 	if h := r.peer.heads.of(r); h != nil {
 		r.forgetHead(h)
@@ -172,7 +186,9 @@ func (r *Receiver) dropHead() {
 	}
 }
 
-// disposedPosting is Disposed for a posting. It is settled with the first outcome, since the discharge waits for that.
+// disposedPosting implements Copy.Disposed for a posting, under the lock of the outgoing link's connection. The delivery is
+// settled at the first terminal outcome, because the discharge waits for it. A settlement without an outcome counts as
+// accepted.
 func (c *Copy) disposedPosting(p *transport.Disposition) (settled bool) {
 	outcome := c.d.posting.Judge(p.State)
 	switch {

@@ -12,7 +12,7 @@ import (
 // It is guarded by the lock of the address. The methods put and drop may be called on nil.
 type routerIndex struct {
 	partners indexed.Heap[*Destination] // destinations at peer routers, by path cost and then least recently chosen
-	others   indexed.Set[*Destination]  // the other destinations that lead to routers; at most one for each neighbour
+	others   indexed.Set[*Destination]  // the other remote destinations; at most one for each next hop
 	found    []*Destination             // the last result, whose memory is reused
 }
 

@@ -62,7 +62,7 @@ func (s *Destination) replicate(apply func(*summary.Replica, []byte, int), encod
 
 // maxCompiled returns the number of bytes that the summary of an edge link may take, given that it takes has bytes at
 // present. Summaries only save traffic, so they get nothing while memory is short, and may not grow once their connection
-// uses a quarter of its memory quota. The quota of a router's connection is twice that of a client.
+// uses a quarter of its memory quota. For a router's connection, that quota is twice Pool.Share, a client's basic quota.
 func (s *Destination) maxCompiled(has int64) int {
 	h := s.Link().Conn().Holder()
 	switch memory := h.Pool(); {

@@ -374,7 +374,7 @@ type FilterBacklog struct {
 	Skipped, Summary bool
 }
 
-// FilterBacklog describes the address's filter backlog. The result is reports whether there is a backlog worth reporting: at
+// FilterBacklog describes the address's filter backlog. The second result says whether the backlog is worth reporting: at
 // the time now it has lasted for a second or has slow filters, and a connection that owns filters is known.
 func (a *Address) FilterBacklog(now int64) (f FilterBacklog, is bool) {
 	la := a.lock()

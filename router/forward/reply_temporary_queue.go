@@ -11,9 +11,9 @@ import (
 )
 
 // This file holds replies at a temporary queue until its consumer attaches. A JMS requester may create its temporary queue,
-// send the request, and only then create the consumer. While the queue has no consumer, a placeholder consumer (vacancy)
-// stands in, so replies wait at the address. The requester's send returns only after the service has replied, so the router
-// accepts such replies at once, before it has delivered them, within the limits maxReplies and maxReplyBytes.
+// send the request, and only then create the consumer. While the queue has no consumer, a placeholder consumer stands in,
+// so replies wait at the address. The requester's send returns only after the service has replied, so the router accepts
+// such replies at once, before it has delivered them, within the limits maxReplies and maxReplyBytes.
 //
 // The queue lasts as long as the link that created it, or a consumer, is attached. The methods of lockedAddress need the
 // lock of the address held.
@@ -55,8 +55,8 @@ func (a lockedAddress) acceptEarly(d *links.Delivery, by *transport.Conn) {
 }
 
 // burdensSender reports whether keeping d could take memory that is needed for other messages. The message stays charged to
-// the connection on which it arrived, so that is the case if the connection holds more than a quarter of its quota, or if
-// the router is short of memory.
+// the connection on which it arrived, so that is the case if the connection holds more than a quarter of a client's
+// basic quota (Pool.Share), or if the router is short of memory.
 func (a lockedAddress) burdensSender(d *links.Delivery) bool {
 	return a.memory().Short() || d.Holder().Held() > a.memory().Share()/4
 }

@@ -47,8 +47,8 @@ type dispatcher struct {
 type origin interface {
 	// fed notifies the origin that messages of r have gone to an address that is over its high watermark.
 	fed(r *links.Receiver, full *Address)
-	// sendUp diverts the messages that an edge router must send to its interior router by another route than the uplink of a
-	// itself. It returns the deliveries that remain to be enqueued at a.
+	// sendUp diverts the messages that an edge router must send to its interior router over the anonymous link, and not
+	// over a link of the address a (edge_uplink.go). It returns the deliveries that remain to be enqueued at a.
 	sendUp(p *dispatcher, a *Address, batch []*links.Delivery) (rest []*links.Delivery)
 }
 
@@ -131,8 +131,8 @@ func (r *optionalResolvers) store(set resolverSet) {
 // resolver.
 func (a *Address) resolves() bool { return a.isTopic() || a.resolvers.current.Load() != nil }
 
-// unattached reports whether the messages reach a from a link that is not attached to it: an anonymous link, or a link to an
-// exchange that has a binding to a. At an edge router, a may then have no link to the interior router.
+// unattached reports whether the messages reach a from a link that is not attached to it: an anonymous link, or a link to
+// another address, such as an exchange. At an edge router, a may then have no link to the interior router.
 func (p *dispatcher) unattached(a *Address) bool { return p.r.Anonymous() || p.origin != origin(a) }
 
 // route applies the resolvers of a to messages for that address, and collects the resulting deliveries. If earlier messages

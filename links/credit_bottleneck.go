@@ -14,7 +14,7 @@ import (
 const noteLife = int64(1500 * time.Millisecond)
 
 // NoteBottleneck records that b limits the messages of this egress queue (Outlet), which must lead to a Hop (a next-hop
-// router). The report is stored atomically with the connection that the outlet uses.
+// router). The report is stored in atomic fields of the Way, the connection to the next hop that the outlet uses.
 func (o *Outlet) NoteBottleneck(now int64, b transport.Bottleneck) {
 	if w := o.hop.way(o.nth); w != nil {
 		w.limit.Store(uint32(b))

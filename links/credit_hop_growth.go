@@ -53,9 +53,10 @@ func (o *Outlet) tuned() bool { return o.hop != nil && o.hop.budgets.Capacity ==
 func (o *Outlet) toInterior() bool { return o.tuned() && o.hop.side != nil }
 
 // InTransit reports whether a multicast copy of d is exempt from the outlet's window, so that it neither waits for the
-// window nor counts in it. That is the case if d comes from another interior sluice router: the message counts in the
-// window of the first such router until its outcome. If it also waited for a second window, the routers of a ring could
-// fill their windows and wait for each other.
+// window nor counts in it. That is the case if the outlet has no fixed window, and d comes from another interior sluice
+// router and has not re-entered the network here under another address. Such a message counts in the window of the first
+// interior sluice router until its outcome. If it also waited for a second window, the routers of a ring could fill their
+// windows and wait for each other.
 func (o *Outlet) InTransit(d *Delivery) bool {
 	return o.tuned() && d.from.peer.Sluice && !d.reentered && d.Origin != 0
 }

@@ -193,7 +193,7 @@ func (r *Receiver) grantMetered() WaitReason {
 	case window > left && 4*(window-left) >= left && !paused:
 		r.setDraining(false)
 		r.raise(window - left)
-	case !w.Exact || !r.peer.Router || r.peer.Dispatch != nil: // only an exact window is enforced, and only on a sluice router
+	case !w.Exact || !r.peer.Router || r.peer.Dispatch != nil: // the reductions below need an exact window and a sluice router
 	case left > 0 && r.forward.GateFor(r) == GateClosed:
 		r.reduce(0)
 	case left > 2*r.fit(limit)+1, offer.Shared && left > 2*int64(w.Credit)+spareCredit:

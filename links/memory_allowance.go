@@ -205,9 +205,9 @@ func (o *Outlet) tellAllowance(by *transport.Conn) {
 	}
 }
 
-// weigh charges a newly bound outgoing delivery to the allowance of the next router, if that is a sluice router. It also
-// updates the outlet's estimate of the message size. For a message in transit, it instead makes the limits apply to the
-// neighbour that sent the message. It is called under the lock of the address.
+// weigh charges a newly bound outgoing delivery to the allowance of the next router, if that is a sluice router. An
+// ordinary message also counts at the outlet, and updates its estimate of the message size. A message in transit does not,
+// but has the limits passed on to the neighbour that sent it. weigh is called under the lock of the address.
 func (o *Outlet) weigh(c *Copy) {
 	a := c.to.peer.allowance
 	if a == nil {

@@ -55,8 +55,8 @@ func (d *Delivery) Merge(e *Delivery) bool {
 	return true
 }
 
-// mergeable reports whether d may take part in a merge: its messages qualify for a batch, and d has not been forwarded,
-// split into shares or derived from another Delivery.
+// mergeable reports whether d may take part in a merge: its messages qualify for a batch, and nothing else depends on d.
+// In particular, d has not been forwarded or split into shares for several destinations, and has no parent Delivery.
 func (d *Delivery) mergeable() bool {
 	independent := d.parent == nil && d.cutFrom == nil
 	return d.batchable() && d.address == nil && independent && d.reached == nil && d.Shares() == 0 && d.notes.mixed == nil

@@ -16,7 +16,7 @@ import (
 // The annotation keys, grouped by the type of their value.
 const (
 	// The value is true.
-	KeyReleased  = "x-opt-sluice.released"
+	KeyReleased  = "x-opt-sluice.released"  // a receiver has released the message
 	KeyReturned  = "x-opt-sluice.returned"  // the router returns the message, for example because the receiver that had it was lost
 	KeyEdgeOnly  = "x-opt-sluice.edge-only" // the only receivers are at the edge router that sent the message (EdgeOnly)
 	KeyGone      = "x-opt-sluice.gone"      // the reply address has ended permanently (Gone)
@@ -24,7 +24,7 @@ const (
 
 	// The value is a ulong. These keys are not sent to older routers.
 	keyWorkers    = "x-opt-sluice.workers"    // identifies the workers (receivers) that have refused the message
-	keyCrashes    = "x-opt-sluice.crashes"    // how many workers were lost while they had the message
+	keyCrashes    = "x-opt-sluice.crashes"    // how many workers were lost while this was their oldest message
 	keyDeliveries = "x-opt-sluice.deliveries" // how often workers have seen the message
 	keyFailures   = "x-opt-sluice.failures"   // retry rounds in which the message has failed; only with KeyReturned
 	keyRefuser    = "x-opt-sluice.refuser"    // Partial.Refuser; only with KeyReturned

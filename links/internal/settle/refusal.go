@@ -13,8 +13,8 @@ import (
 // A History counts the failed attempts of a message. It travels in the outcome, back to the router where the message
 // entered the network.
 type History struct {
-	// Crashes counts the workers that were lost while they had the message, and Deliveries how often workers have seen it.
-	// Failures counts the rounds in which all workers have refused it.
+	// Crashes counts the workers that were lost while this was their oldest message, and Deliveries how often workers have
+	// seen it. Failures counts the rounds in which all workers have refused it.
 	Crashes, Deliveries, Failures int
 	Exhausted                     bool // the message has used up its attempts
 }
@@ -100,7 +100,7 @@ func WithoutAttempts(outcome messaging.DeliveryState) messaging.DeliveryState {
 // A Refusal is an outcome after which a shared subscription offers a message to other workers.
 type Refusal struct {
 	Outcome messaging.DeliveryState // the worker's own outcome; it may alias the bytes of the parsed outcome
-	Workers uint64                  // identifies the refusing workers; ParseRefusal sets it only if a router reports them
+	Workers uint64                  // identifies the refusing workers; ParseRefusal sets it only with peerReturns
 	Partial Partial                 // set if a router reports SomeWorkers
 	History History                 // the attempts that this refusal stands for
 	Failed  bool                    // the refusal raises the delivery-count

@@ -81,7 +81,7 @@ type End struct {
 }
 
 // OnEnd returns the verdict for an outgoing delivery that has ended with outcome, which is nil if there is none. An
-// accepted outcome is reported, and never counts as lost.
+// accepted outcome is reported like any other if the sender waits for it, and never counts as lost.
 func OnEnd(e End, m Message, outcome *messaging.DeliveryState) Verdict {
 	v := Verdict{Report: outcome != nil && e.SenderWaits}
 	switch {
@@ -159,7 +159,7 @@ func (e End) expiredDownstream(outcome *messaging.DeliveryState) bool {
 func (e End) unnoticed() bool {
 	switch {
 	case e.Sender == Presettled && !e.FromRouter:
-		return !e.FromService // a management reply fails only if its client has given up
+		return !e.FromService // a management reply whose client has given up is not a loss
 	case e.AcceptedEarly:
 		return e.Queue // otherwise its subscription counts it
 	}

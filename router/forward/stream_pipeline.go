@@ -4,8 +4,9 @@ package forward
 // on shared links. links/stream_pipeline.go keeps the messages of one sender in order across those links. This file has the
 // two things that it needs from addresses.
 
-// onStreamLink reports whether the batch has arrived on a stream link from a sluice router. If it goes to an exchange, its
-// outcomes then have to wait for those of all bindings, because an outcome lets the sender's next message take another link.
+// onStreamLink reports whether the batch has arrived on a stream link from a sluice router. An exchange then holds back the
+// outcome of each message until the messages that its bindings have forwarded have their outcomes. An earlier outcome would
+// let the sender's next message take the shared link, and overtake them.
 func (p *dispatcher) onStreamLink() bool {
 	n, ok := p.origin.(*Anonymous)
 	return ok && n.Stream && p.r.Peer().MeshCredit

@@ -89,8 +89,8 @@ func (a *Address) abortIfStalled(u links.Upload, now int64) {
 	}
 }
 
-// reportAbort notifies Hooks.Stalled that u was aborted. For a subscription it names the source rather than the hidden
-// address.
+// reportAbort notifies Hooks.Stalled that u was aborted. For a subscription it names the topic or pattern, rather than the
+// subscription's internal address.
 func (a *Address) reportAbort(u links.Upload) {
 	name := knownName(a.Key)
 	if s := a.subscriber(); s != nil {

@@ -199,7 +199,7 @@ func (j *journal) catchUp(o *transport.Output) (n int, wait bool) {
 		return n, n == 0
 	}
 	// A message that outgrows the journal loses its record's bytes and cannot be resent. It therefore continues only when it
-	// is alone in flight, so that the refusal of another message cannot end the link under it.
+	// is alone in flight, or after outcomeTimeout, so that the refusal of another message does not end the link under it.
 	if r := j.records[j.s.current]; r != nil && !r.truncated && j.full() {
 		if j.awaitOutcomes(1) {
 			return 0, true

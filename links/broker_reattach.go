@@ -12,9 +12,9 @@ import (
 	"sluice/amqp/transport"
 )
 
-// This file replaces the link of a Sender with a journal when the broker ends that link. The journal (broker_journal.go)
-// keeps a record, a copy of the bytes, of each message without an outcome, because RabbitMQ refuses a message by ending the
-// link without naming the message.
+// This file attaches a new AMQP link for a Sender (an outgoing link) that has a journal, when the broker ends the old one.
+// The journal (broker_journal.go) keeps a record, a copy of the bytes, of each message without an outcome, because RabbitMQ
+// refuses a message by ending the link without naming the message.
 //
 // The Sender remains a destination of its address, and keeps its queue, while the link is replaced. If a message may have
 // caused the end and it is not known which, the records are resent "solo" (one at a time) to find it. If the link ended for

@@ -105,8 +105,8 @@ func (d *Delivery) free(c *Copy) {
 	}
 }
 
-// unlistCopy removes c from d.copies, and reports whether it has done so. It does not once a settlement by the sender has
-// been posted to the copies, because an event in a connection's inbox may still refer to c.
+// unlistCopy removes c from d.copies, and reports whether it has done so. It leaves c in the list if a settlement by the
+// sender has been posted to the copies, because an event in a connection's inbox may still refer to c.
 func (d *Delivery) unlist(c *Copy) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

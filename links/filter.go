@@ -102,7 +102,7 @@ func (x *summaryFeeds) next(r *Receiver, from SummaryFeeder, maxBytes int) (upda
 	return update, more
 }
 
-// remove forgets the feed of a link that has ended. The receiver x may be nil.
+// remove forgets the feed of a link that has ended. A nil x is allowed.
 func (x *summaryFeeds) remove(r *Receiver) {
 	if x != nil {
 		x.told -= x.byLink[r].told

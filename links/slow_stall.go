@@ -88,9 +88,9 @@ func (u Upload) StallTimeout(ofAddress int64) int64 {
 }
 
 // AbortIfStalled rejects the message if it has made no progress for timeout although its receivers would have taken more,
-// and reports whether it has done so. Time during which the router itself has paused the link does not count. However, a
-// message is rejected if other links have filled the window of its session, because their frames may be waiting for this
-// very message to end.
+// and reports whether it has done so. Time during which the router itself has paused the link does not count. Time during
+// which other links fill the window of its session does count, because their frames may be waiting for this very message to
+// end.
 func (u Upload) AbortIfStalled(now, timeout int64) (aborted bool) {
 	switch r := u.From; {
 	case !u.Active():
@@ -147,8 +147,8 @@ func (r *Receiver) refuse(outcome messaging.DeliveryState) {
 	r.resume()
 }
 
-// GivenUp returns the outcome of an aborted message: the one with which this router refused it, or the zero state if the
-// sender aborted it.
+// GivenUp returns the outcome of an aborted message: the one that was passed to Receiver.refuse, or the zero state if the
+// message was aborted in another way, for example by its sender.
 func (d *Delivery) GivenUp() messaging.DeliveryState {
 	if d.refusal != nil {
 		return *d.refusal

@@ -136,7 +136,7 @@ func (p *streamPart) commit() {
 }
 
 // begin records that a worker has begun the part, or that it no longer needs one, and lets the next stream pass the
-// sequencer. The receiver p may be nil.
+// sequencer. A nil p is allowed.
 func (p *streamPart) begin(by *transport.Conn) {
 	if p == nil {
 		return
@@ -149,7 +149,7 @@ func (p *streamPart) begin(by *transport.Conn) {
 }
 
 // dropped records that the address has dropped the part or returned it to the previous router, and lets the next stream pass
-// the sequencer. The receiver p may be nil.
+// the sequencer. A nil p is allowed.
 func (p *streamPart) dropped(by *transport.Conn) {
 	if p != nil && p.d.parent == nil && p.d.Returnable() {
 		p.note(wentBack, by)

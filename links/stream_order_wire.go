@@ -13,8 +13,9 @@ import (
 // between peers with Peer.Turns. Upward signals go from an incoming link to the previous router, and downward signals from
 // an outgoing link to the next router.
 //
-// A link has at most one unsent signal, which a newer one replaces. The state of an ordered stream is guarded by the lock of
-// its incoming link's connection, so signals of outgoing links are posted to and from that connection.
+// A link has at most one unsent signal, which any newer signal except a recall replaces. The state of an ordered stream is
+// guarded by the lock of its incoming link's connection, so signals of outgoing links are posted to and from that
+// connection.
 
 const (
 	keyTurn  = "\xa3\x0dx-opt-qd.turn" // encoded key of the message annotation that holds the id (ulong) of an ordered stream
@@ -28,7 +29,7 @@ type signals struct {
 	due   totalorder.Signal // to be sent in the next flow frame; its Verb is 0 if there is none
 }
 
-// encode adds the unsent signal, if there is one, to the properties of f. The receiver s may be nil.
+// encode adds the unsent signal, if there is one, to the properties of f. A nil s is allowed.
 func (s *signals) encode(f *frames.Flow) {
 	if s == nil || s.due.Verb == 0 {
 		return
@@ -96,7 +97,7 @@ func (s *Sender) signal(g totalorder.Signal, by *transport.Conn) {
 }
 
 // hearSignal handles the signal, if any, in a flow frame from the next router. If the link is no longer writing that stream,
-// this router has no state for it. It then dismisses the signal, which leaves the ordering to the next routers.
+// for example because it has ended here, the signal is dismissed, which leaves the ordering to the next routers.
 func (s *Sender) hearSignal(f *frames.Flow) {
 	g, ok := decodeSignal(f)
 	if !ok || !g.Upward() {

@@ -117,7 +117,7 @@ func (r *Receiver) inputCause() streamCause {
 }
 
 // obstacle returns the round of the ordering protocol that the stream is waiting for, or the zero obstacle if it is not
-// waiting for its sequence number. The receiver o may be nil.
+// waiting for its sequence number. A nil o is allowed.
 func (o *orderedStream) obstacle(at Address) obstacle {
 	if o == nil || !o.awaits.Load() {
 		return obstacle{}

@@ -76,7 +76,7 @@ func (p *Peer) Subscribed(c *transport.Conn, confirmer Confirmer) {
 	p.fence.confirmer, p.fence.until, p.fence.asked = confirmer, c.Now+int64(fenceTime), nil
 }
 
-// active reports whether new messages may have to wait. The receiver f may be nil.
+// active reports whether new messages may have to wait. A nil f is allowed.
 func (f *fence) active() bool { return f != nil && f.until != 0 }
 
 // await returns the confirmation for which a message to key has to wait, requesting it if necessary, and registers w to be

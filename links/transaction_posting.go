@@ -149,7 +149,7 @@ func destinationIn(b []byte, format uint32) (to []byte, known bool) {
 	return to, !errors.Is(err, messaging.ErrIncomplete)
 }
 
-// of returns the head that is being buffered for r, or nil. The receiver m may be nil.
+// of returns the head that is being buffered for r, or nil. A nil m is allowed.
 func (m *heads) of(r *Receiver) *head {
 	if m == nil {
 		return nil

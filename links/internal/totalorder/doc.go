@@ -43,5 +43,5 @@
 //     all other workers. Only a new worker or an abort ends that cycle, so the stall timeout applies to every stream that
 //     has left its position and has no new one.
 //   - A router at which the stream is complete or aborted keeps no state for it, and answers each signal with
-//     Signal.Dismiss. A next router at which the stream has a single destination then treats it as an unordered message.
+//     Signal.Dismiss. A next router at which the stream has a single destination then stops ordering it.
 package totalorder

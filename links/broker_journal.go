@@ -69,7 +69,7 @@ const (
 	maxRecords      = 4096
 	// A message whose outcome takes longMessageRTTs round-trip times or more does not grow the window, because waiting for
 	// one more round trip costs it little.
-	longTrips = 8
+	longMessageRTTs = 8
 	// recordBlock is the block size of a record, in bytes. Blocks keep a large record from being copied as it grows.
 	recordBlock = 64 << 10
 	// outcomeTimeout limits every wait for outcomes, because a peer that is not a broker may settle late. Messages that
@@ -156,7 +156,7 @@ func (j *journal) pop() *Copy {
 			break
 		}
 		t := traitsOf(c.d)
-		suspect := j.suspect(t)
+		suspect := j.suspicionOf(t)
 		if suspect != nil && c.d.Complete() {
 			j.postpone(c, t, suspect)
 			continue
@@ -222,7 +222,7 @@ func (j *journal) resendFrame(o *transport.Output, r *record) int {
 	t := &o.Scratch
 	*t = frames.Transfer{Handle: uint32(s.ep.Handle()), HasSettled: true, More: true}
 	if r.resent == 0 {
-		if s.credit.Left() == 0 || !j.admit(r.traits, j.state == journalIsolating || j.suspect(r.traits) != nil) {
+		if s.credit.Left() == 0 || !j.admit(r.traits, j.state == journalIsolating || j.suspicionOf(r.traits) != nil) {
 			return 0
 		}
 		if j.nextSolo {
@@ -316,17 +316,17 @@ func (j *journal) disposed(c *Copy, p *transport.Disposition) {
 	if p.State.Kind == messaging.StateRejected || p.State.Kind == messaging.StateReleased {
 		j.rejected, j.rejectedAt = &r.traits, j.progressAt
 	} else {
-		j.acquit(r.traits)
-		j.tune(r)
+		j.noteTaken(r.traits)
+		j.tuneWindow(r)
 	}
 }
 
 // tuneWindow uses a message that the broker has taken as a sample of the round-trip time and of the throughput, by which the
 // window grows.
-func (j *journal) tune(r *record) {
+func (j *journal) tuneWindow(r *record) {
 	c := j.s.conn
 	c.SampleRTT(c.Now - r.begunAt)
-	if j.s.tuneBytes && c.Now-r.begunAt < longTrips*c.RTT() {
+	if j.s.tuneBytes && c.Now-r.begunAt < longMessageRTTs*c.RTT() {
 		j.window.Pass(c.Now, c.RTT(), int64(max(r.size, deliveryBytes)), buffers.WindowBounds{Min: maxJournalBytes, Pool: c.Holder().Pool()})
 		j.growth = j.window.Size(c.Now, maxJournalBytes) - maxJournalBytes
 	}

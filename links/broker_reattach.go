@@ -107,7 +107,7 @@ func (j *journal) expire() {
 }
 
 // mayBeRefusal reports whether a link that ended with err may have ended because the broker refused a message.
-func refuses(err *amqp.Error) bool {
+func mayBeRefusal(err *amqp.Error) bool {
 	return err != nil && !slices.Contains([]amqp.Condition{
 		amqp.CondDetachForced, amqp.CondResourceDeleted, amqp.CondStolen, amqp.CondLinkRedirect,
 	}, err.Condition)
@@ -122,14 +122,14 @@ func (j *journal) survives() bool {
 	retired := why.Err == errAbortIgnored
 	event, reachable := journalEnded, (why.Remote || retired) && !s.conn.Ended() && !s.conn.Closing()
 	switch solo := j.solo; {
-	case !reachable || !refuses(why.Err):
+	case !reachable || !mayBeRefusal(why.Err):
 		j.failAll() // it is unknown whether the broker has the messages, so their senders decide about resending
 	case retired:
 	case j.rejected != nil && now-j.rejectedAt < outcomeTimeout:
 		// The broker has just rejected or released a message, which is taken to be the cause and already has its outcome.
-		j.convict(*j.rejected, why.Err)
+		j.noteRefused(*j.rejected, why.Err)
 	case solo != nil:
-		j.convict(solo.traits, why.Err)
+		j.noteRefused(solo.traits, why.Err)
 		j.fail(solo.c, why.Err)
 		j.failures = 0
 	default:
@@ -152,7 +152,7 @@ func (j *journal) survives() bool {
 		j.close()
 		return false
 	}
-	j.resend = j.ordered()
+	j.resend = j.sortedRecords()
 	s.watch.because(transport.CloseCause{})
 	s.carried -= s.credit.DeliveryCount - amqp.FirstSerial // the link's delivery-count restarts, but the address keeps counting
 	s.credit.Begin(amqp.FirstSerial)
@@ -185,7 +185,7 @@ func (j *journal) withdraw() {
 }
 
 // sortedRecords returns the records in the order in which they were first sent.
-func (j *journal) ordered() []*record {
+func (j *journal) sortedRecords() []*record {
 	return slices.SortedFunc(maps.Values(j.records), func(a, b *record) int { return cmp.Compare(a.serial, b.serial) })
 }
 
@@ -205,7 +205,7 @@ func (j *journal) fail(c *Copy, err *amqp.Error) {
 }
 
 func (j *journal) failAll() {
-	for _, r := range j.ordered() {
+	for _, r := range j.sortedRecords() {
 		j.fail(r.c, nil)
 	}
 }

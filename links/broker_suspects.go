@@ -130,13 +130,13 @@ func (x *suspects) proven(shape uint64) bool {
 }
 
 // suspicionOf returns the suspicion against a message with the traits t, or nil if the message is not suspect.
-func (x *suspects) suspect(t traits) *suspicion {
+func (x *suspects) suspicionOf(t traits) *suspicion {
 	return cmp.Or(x.refused[traits{from: t.from}], x.refused[traits{shape: t.shape}])
 }
 
 // noteRefused records that the broker has refused a message with err. Its incoming link becomes suspect, and so does its
 // shape unless that is proven.
-func (x *suspects) convict(t traits, err *amqp.Error) {
+func (x *suspects) noteRefused(t traits, err *amqp.Error) {
 	if x.refused == nil || len(x.refused) >= maxTraits {
 		x.refused = make(map[traits]*suspicion)
 	}
@@ -151,7 +151,7 @@ func (x *suspects) convict(t traits, err *amqp.Error) {
 
 // noteTaken records that the broker has taken a message, which proves its shape. If the message was suspect, both its traits
 // are cleared, and all deferred messages return to the Sender's queue to be classified again.
-func (j *journal) acquit(t traits) {
+func (j *journal) noteTaken(t traits) {
 	j.takenAt = j.progressAt
 	if !j.proven(t.shape) {
 		if j.taken == nil || len(j.taken) >= maxTraits {
@@ -159,7 +159,7 @@ func (j *journal) acquit(t traits) {
 		}
 		j.taken[t.shape] = struct{}{}
 	}
-	if j.suspect(t) != nil {
+	if j.suspicionOf(t) != nil {
 		delete(j.refused, traits{from: t.from})
 		delete(j.refused, traits{shape: t.shape})
 		j.requeue()

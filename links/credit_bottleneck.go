@@ -11,14 +11,14 @@ import (
 // diagnostic, and expire unless they are renewed.
 
 // bottleneckReportTTL is how long a report stays valid, in nanoseconds. Addresses renew their reports every second.
-const noteLife = int64(1500 * time.Millisecond)
+const bottleneckReportTTL = int64(1500 * time.Millisecond)
 
 // NoteBottleneck records that b limits the messages of this egress queue (Outlet), which must lead to a Hop (a next-hop
 // router). The report is stored in atomic fields of the Way, the connection to the next hop that the outlet uses.
 func (o *Outlet) NoteBottleneck(now int64, b transport.Bottleneck) {
 	if w := o.hop.way(o.nth); w != nil {
 		w.limit.Store(uint32(b))
-		w.limitedUntil.Store(now + noteLife)
+		w.limitedUntil.Store(now + bottleneckReportTTL)
 	}
 }
 
@@ -27,6 +27,6 @@ func (o *Outlet) NoteBottleneck(now int64, b transport.Bottleneck) {
 // own.
 func (r *Receiver) NoteStarved(by *transport.Conn) {
 	if by == r.Conn() {
-		r.tuningState().starvedUntil = by.Now + noteLife
+		r.tuningState().starvedUntil = by.Now + bottleneckReportTTL
 	}
 }

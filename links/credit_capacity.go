@@ -35,10 +35,10 @@ const (
 
 // tuning is the state of both windows. It is allocated on first use, so a link without traffic has none.
 type tuning struct {
-	bytes  buffers.Window // the byte window
-	taken  int64          // deliveries that have been added to pendingBytes
-	weight int64          // their estimated bytes, minus the bytes already reported to the byte window as passed on
-	fanOut bool           // multicast copies need more memory than the message itself, and the size estimate includes them
+	bytes           buffers.Window // the byte window
+	countedArrivals int64          // deliveries that have been added to pendingBytes
+	pendingBytes    int64          // their estimated bytes, minus the bytes already reported to the byte window as passed on
+	fanOut          bool           // multicast copies need more memory than the message itself, and the size estimate includes them
 
 	copyBytes int64 // bytes that the multicast copies of a recent message need until their outcomes
 
@@ -121,7 +121,7 @@ func (r *Receiver) tune() {
 	if r.budgets.TuneBytes && !r.transit && (r.growth > 0 || c.Distant()) {
 		r.tuneBytes(t, c)
 	} else {
-		t.taken = r.arrivals()
+		t.countedArrivals = r.arrivals()
 	}
 }
 
@@ -145,7 +145,7 @@ func (r *Receiver) tuneCapacity(t *tuning, c *transport.Conn) {
 		t.done, t.doneAt, t.streak = t.done+n, c.Now, t.streak+n
 		rtt, limit := c.RTT(), int64(maxCapacity)
 		if !r.transit {
-			rtt, limit = t.cycle(c, base, prepaid, r.budgets.LinkBytes)
+			rtt, limit = t.creditCycle(c, base, prepaid, r.budgets.LinkBytes)
 		}
 		if r.transit || 4*r.bytes.Load() < 3*r.most*r.size.bytes { // the receivers keep up
 			t.deliveries.Pass(c.Now, rtt, n*deliveryBytes,
@@ -158,7 +158,7 @@ func (r *Receiver) tuneCapacity(t *tuning, c *transport.Conn) {
 // creditCycle returns how long a credit takes to come back, and the limit in deliveries up to which the capacity may grow.
 // An rtt of 0 keeps the window at its minimum. The argument base is the initial capacity, local is the limit for short
 // paths, and linkBytes is the link's byte budget.
-func (t *tuning) cycle(c *transport.Conn, base, local, linkBytes int64) (rtt, limit int64) {
+func (t *tuning) creditCycle(c *transport.Conn, base, local, linkBytes int64) (rtt, limit int64) {
 	rtt = c.RTT() + t.minDelay
 	near := rtt < buffers.LongRTT
 	switch {
@@ -183,11 +183,11 @@ func (r *Receiver) tuneBytes(t *tuning, c *transport.Conn) {
 	if t.fanOut { // multicast copies use memory until the outcome, and no session window bounds them
 		taken, waiting, bounds = taken-r.open.Load()-r.newOpen, 0, buffers.WindowBounds{Min: bounds.Min, Pool: bounds.Pool}
 	}
-	t.weight += (taken - t.taken) * r.size.bytes
-	t.taken = taken
-	if t.weight > waiting {
-		t.bytes.Pass(c.Now, c.RTT(), t.weight-waiting, bounds)
-		t.weight = waiting
+	t.pendingBytes += (taken - t.countedArrivals) * r.size.bytes
+	t.countedArrivals = taken
+	if t.pendingBytes > waiting {
+		t.bytes.Pass(c.Now, c.RTT(), t.pendingBytes-waiting, bounds)
+		t.pendingBytes = waiting
 	}
 	r.growth = t.bytes.Size(c.Now, bounds.Min) - bounds.Min
 }

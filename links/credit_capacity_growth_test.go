@@ -40,7 +40,7 @@ func TestLocalCapacityCountsCopies(t *testing.T) {
 	const ms = int64(time.Millisecond)
 	for _, c := range []struct{ copies, delay, want int64 }{{1, ms, 2000}, {8, ms, 682}, {1000, ms, 250}, {8, 8 * ms, 2000}} {
 		state := tuning{fanOut: c.copies > 1, copyBytes: c.copies * copyBytes, minDelay: c.delay, streak: 250}
-		if _, got := state.cycle(new(transport.Conn), 250, 2000, 1<<20); got != c.want {
+		if _, got := state.creditCycle(new(transport.Conn), 250, 2000, 1<<20); got != c.want {
 			t.Errorf("%d copies at %v: the capacity grows to %d, want %d", c.copies, time.Duration(c.delay), got, c.want)
 		}
 	}

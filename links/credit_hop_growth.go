@@ -108,7 +108,7 @@ func (o *Outlet) grow(c *Copy, by *transport.Conn) {
 		o.minRTT.Store(0)
 	}
 	if o.toInterior() && !c.multi {
-		rtt = max(rtt, o.growthState().farthest(by.Now, c.sentAt))
+		rtt = max(rtt, o.growthState().farthestRTT(by.Now, c.sentAt))
 	}
 	if rtt < buffers.LongRTT {
 		return
@@ -130,7 +130,7 @@ func (o *Outlet) grow(c *Copy, by *transport.Conn) {
 // A sample must follow a pause in the outcomes, and newer messages must have overtaken it, because a receiver that stalls
 // also causes a pause. Once the window has grown there are no more pauses, so the measurement stays valid as long as
 // outcomes keep taking about that long.
-func (g *hopGrowth) farthest(now, sentAt int64) int64 {
+func (g *hopGrowth) farthestRTT(now, sentAt int64) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	took := now - sentAt
@@ -170,7 +170,7 @@ func (o *Outlet) fitWindow() {
 }
 
 // recordCopySize adds d, which is multicast over a link that addresses share, to the moving average of the copy size.
-func (o *Outlet) sizeCopy(d *Delivery) {
+func (o *Outlet) recordCopySize(d *Delivery) {
 	old := o.copySize.Load()
 	if step := (int32(min(d.Largest(), streamAbove)) - old) / 16; step != 0 {
 		o.copySize.Store(old + step)

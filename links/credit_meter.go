@@ -72,13 +72,13 @@ type metered struct {
 	report peerReport // the peer's last report
 	rtt    int64      // the smoothed round-trip time in nanoseconds; 0 if unknown
 
-	granted  amqp.SequenceNo // the limit in the last flow sent
-	probe    amqp.SequenceNo // the limit in the flow that asked for an echo
-	probedAt int64           // when that flow was sent, by clock.Now
-	probing  bool            // the echo has yet to arrive
-	drained  bool            // the peer has completed a drain, which no Offer has reported yet
-	bursts   bool            // outgoing flows include burstCredit
-	yields   bool            // the next flow carries propYield
+	granted      amqp.SequenceNo // the limit in the last flow sent
+	probe        amqp.SequenceNo // the limit in the flow that asked for an echo
+	probedAt     int64           // when that flow was sent, by clock.Now
+	probing      bool            // the echo has yet to arrive
+	drained      bool            // the peer has completed a drain, which no Offer has reported yet
+	bursts       bool            // outgoing flows include burstCredit
+	yieldPending bool            // the next flow carries propYield
 
 	// Outcomes that are held back until the peer has answered a drain (broker_drain.go).
 	deferAll bool // deferred has an unsettled outcome, which its settlement must not overtake
@@ -108,8 +108,8 @@ func (r *Receiver) burstCredit() int64 {
 // echo to measure the round-trip time, at most once per probeInterval. Lowering the limit below that of the probe cancels
 // the measurement.
 func (m *metered) sending(f *frames.Flow) {
-	if m.yields {
-		m.yields = false
+	if m.yieldPending {
+		m.yieldPending = false
 		addFlowFlag(f, propYield)
 	}
 	limit, now := f.DeliveryCount+amqp.SequenceNo(f.LinkCredit), clock.Now()
@@ -162,7 +162,7 @@ func (r *Receiver) grantMetered() WaitReason {
 	}
 	w := m.Window(offer)
 	if w.Yield {
-		m.yields = true
+		m.yieldPending = true
 		r.ep.WantFlow()
 	}
 	m.bursts = r.peer.MeshCredit && w.Exact && !offer.Shared && !offer.Stored && r.Conn().RTT() >= buffers.LongRTT

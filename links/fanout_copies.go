@@ -27,7 +27,7 @@ var stockPool = sync.Pool{New: func() any { return new(copyStock) }}
 // newShareCopy returns an empty copy for a share of a complete message. If unlisted is true, the caller must pass the copy
 // to listCopy after filling it in. The caller holds the lock of the address that binds the share, and the lock of by unless
 // that is nil.
-func (d *Delivery) shareCopy(by *transport.Conn) (c *Copy, unlisted bool) {
+func (d *Delivery) newShareCopy(by *transport.Conn) (c *Copy, unlisted bool) {
 	// Every other reader of d.copies holds the lock of the sender's connection or the lock of d.address, the delivery's only
 	// address. A caller that holds both can therefore append to the list without d.mu.
 	alone := d.address != nil && by != nil && by == d.session.Conn()
@@ -36,7 +36,7 @@ func (d *Delivery) shareCopy(by *transport.Conn) (c *Copy, unlisted bool) {
 		d.from.countCopies(d, by)
 	}
 	if d.address != nil && !wide && !loose { // the lock of d.address guards the stock
-		if c = d.fromStock(); alone {
+		if c = d.takeFromStock(); alone {
 			d.copies = append(d.copies, c)
 		}
 		return c, !alone
@@ -49,14 +49,14 @@ func (d *Delivery) shareCopy(by *transport.Conn) (c *Copy, unlisted bool) {
 }
 
 // listCopy adds c to d.copies, and records its index for unlistCopy.
-func (d *Delivery) list(c *Copy) {
+func (d *Delivery) listCopy(c *Copy) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c.slot, d.copies = int32(len(d.copies)), append(d.copies, c)
 }
 
 // takeFromStock returns an empty copy from the delivery's stock, or from copyPool if the stock is empty.
-func (d *Delivery) fromStock() *Copy {
+func (d *Delivery) takeFromStock() *Copy {
 	if d.stock == nil {
 		d.stock = stockPool.Get().(*copyStock)
 		if free := d.stock.free; len(free) > d.Shares() { // the sender is charged for only one copy per share
@@ -99,7 +99,7 @@ func (d *Delivery) free(c *Copy) {
 	if c.wide {
 		d.from.holder().Charge(-copyBytes)
 	}
-	if c.loose || c.wide && d.unlist(c) {
+	if c.loose || c.wide && d.unlistCopy(c) {
 		*c = Copy{}
 		copyPool.Put(c)
 	}
@@ -107,7 +107,7 @@ func (d *Delivery) free(c *Copy) {
 
 // unlistCopy removes c from d.copies, and reports whether it has done so. It leaves c in the list if a settlement by the
 // sender has been posted to the copies, because an event in a connection's inbox may still refer to c.
-func (d *Delivery) unlist(c *Copy) bool {
+func (d *Delivery) unlistCopy(c *Copy) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.posted {

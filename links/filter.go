@@ -77,14 +77,14 @@ type SummaryFeed func(maxBytes, budget int) (update []byte, told int, more bool)
 
 // summaryFeeds holds the feeds of all incoming links of one connection. It is guarded by the lock of that connection.
 type summaryFeeds struct {
-	byLink map[*Receiver]linkFeed
-	told   int // sum of peerBytes over all links
+	byLink    map[*Receiver]linkFeed
+	peerBytes int // sum of peerBytes over all links
 }
 
 // A linkFeed is the feed of one incoming link.
 type linkFeed struct {
-	next SummaryFeed
-	told int // size in bytes of the summary that the peer has for this link
+	next      SummaryFeed
+	peerBytes int // size in bytes of the summary that the peer has for this link
 }
 
 // next returns the next update for r, within the size that the connection's other links leave. It creates the link's feed on
@@ -96,16 +96,16 @@ func (x *summaryFeeds) next(r *Receiver, from SummaryFeeder, maxBytes int) (upda
 			return nil, false
 		}
 	}
-	others := x.told - feed.told
-	update, feed.told, more = feed.next(maxBytes, max(maxSummaryBytes-others, smallSummary))
-	x.byLink[r], x.told = feed, others+feed.told
+	others := x.peerBytes - feed.peerBytes
+	update, feed.peerBytes, more = feed.next(maxBytes, max(maxSummaryBytes-others, smallSummary))
+	x.byLink[r], x.peerBytes = feed, others+feed.peerBytes
 	return update, more
 }
 
 // remove forgets the feed of a link that has ended. A nil x is allowed.
 func (x *summaryFeeds) remove(r *Receiver) {
 	if x != nil {
-		x.told -= x.byLink[r].told
+		x.peerBytes -= x.byLink[r].peerBytes
 		delete(x.byLink, r)
 	}
 }

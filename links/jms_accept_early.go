@@ -25,7 +25,7 @@ func (c *Copy) acceptEarly() {
 	case !c.awaitsOutcome(): // the message is being sent again after a rollback
 		c.accepted = true
 	case s.awaitedOutcomes() <= maxAcceptedEarly:
-		c.resolveInPlace(&messaging.Accepted)
+		c.resolveForReceiver(&messaging.Accepted)
 		c.accepted = true
 	}
 }

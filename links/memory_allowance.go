@@ -148,7 +148,7 @@ func (o *Outlet) allowed() int32 {
 		return int32(n)
 	}
 	if o.outcomes == nil {
-		o.outcomes = &outcomeRate{since: clock.Now(), mark: o.Done()}
+		o.outcomes = &outcomeRate{since: clock.Now(), doneAtStart: o.Done()}
 	}
 	size := max(int64(o.weight)*weightUnit, deliveryBytes)
 	earned := min(2*o.outcomes.recent(o.Done(), clock.Now(), earningTime+2*o.nextHop().RTT()), min(earnedBytes, limit*(earnedBytes/minLimit))/size)
@@ -157,18 +157,18 @@ func (o *Outlet) allowed() int32 {
 
 // An outcomeRate counts the outcomes of a throttled outlet per period. It is guarded by the lock of the address.
 type outcomeRate struct {
-	since int64  // when the current period began, by clock.Now
-	mark  uint32 // the value of Outlet.Done at that time
-	last  uint32 // outcomes in the previous period, scaled to the nominal length of a period
+	since       int64  // when the current period began, by clock.Now
+	doneAtStart uint32 // the value of Outlet.Done at that time
+	last        uint32 // outcomes in the previous period, scaled to the nominal length of a period
 }
 
 // recent returns the number of outcomes in the current or the previous period, whichever is greater. It begins a new period
 // if one is due. The argument done is the current value of Outlet.Done.
 func (r *outcomeRate) recent(done uint32, now, period int64) int64 {
 	if elapsed := now - r.since; elapsed >= period {
-		*r = outcomeRate{now, done, uint32(int64(done-r.mark) * period / elapsed)}
+		*r = outcomeRate{now, done, uint32(int64(done-r.doneAtStart) * period / elapsed)}
 	}
-	return int64(max(r.last, done-r.mark))
+	return int64(max(r.last, done-r.doneAtStart))
 }
 
 // outstanding returns the number of the outlet's messages that have no outcome, excluding messages in transit.
@@ -226,7 +226,7 @@ func (o *Outlet) weigh(c *Copy) {
 	if limit == 0 {
 		return
 	}
-	c.d.from.peer.offer.feeds(a, c.d.Arrived)
+	c.d.from.peer.offer.recordFeed(a, c.d.Arrived)
 	if queued > limit && queued-c.queuedBytes() <= limit {
 		a.feeders.notify(nil)
 	}

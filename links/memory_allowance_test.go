@@ -32,8 +32,8 @@ func TestLimitsFadeInARing(t *testing.T) {
 	for hops := 0; l != (memoryLimits{}); hops++ {
 		var a allowance
 		a.set(l, nil)
-		next := a.passedOn()
-		if hops > 40 || !differs(next.queue, l.queue) && !differs(next.address, l.address) {
+		next := a.upstreamLimits()
+		if hops > 40 || !differsEnough(next.queue, l.queue) && !differsEnough(next.address, l.address) {
 			t.Fatalf("after %d hops, %+v is passed on as %+v", hops, l, next)
 		}
 		l = next

@@ -60,8 +60,8 @@ func (r *Receiver) reviseOffer() {
 	if o.link.Load() == nil && r.carriesMany() {
 		o.link.Store(r)
 	}
-	l := ownLimits(r.holder()).within(o.onwardLimits(r.Conn().Now))
-	if differs(l.queue, o.limits.queue) || differs(l.address, o.limits.address) {
+	l := ownLimits(r.holder()).stricter(o.onwardLimits(r.Conn().Now))
+	if differsEnough(l.queue, o.limits.queue) || differsEnough(l.address, o.limits.address) {
 		o.limits, o.due = l, true
 	}
 	if o.due {
@@ -74,7 +74,7 @@ func (r *Receiver) carriesMany() bool { return r.transit && r.forward.Gathers() 
 
 // differsEnough reports whether a limit has changed enough to be worth a flow: the lower value is less than three quarters
 // of the higher.
-func differs(a, b int64) bool { return 4*min(a, b) < 3*max(a, b) }
+func differsEnough(a, b int64) bool { return 4*min(a, b) < 3*max(a, b) }
 
 // encode adds the limits to f if they are due. The offer may be nil.
 func (o *offer) encode(f *frames.Flow) {
@@ -101,7 +101,7 @@ func ownLimits(h *buffers.Holder) (l memoryLimits) {
 }
 
 // stricter returns the stricter value of each limit in l and other.
-func (l memoryLimits) within(other memoryLimits) memoryLimits {
+func (l memoryLimits) stricter(other memoryLimits) memoryLimits {
 	stricter := func(a, b int64) int64 {
 		if a == 0 || b != 0 && b < a {
 			return b
@@ -115,11 +115,11 @@ func (l memoryLimits) within(other memoryLimits) memoryLimits {
 // routers that set no limits, and the feeds that have been idle for feedIdle unless their router limits addresses.
 func (o *offer) onwardLimits(now int64) (l memoryLimits) {
 	for _, f := range o.feedList() {
-		next := f.to.passedOn()
+		next := f.to.upstreamLimits()
 		if next.queue == 0 || next.address == 0 && now-f.last.Load() > feedIdle {
 			o.endFeed(f)
 		} else {
-			l = l.within(next)
+			l = l.stricter(next)
 		}
 	}
 	return l
@@ -128,10 +128,10 @@ func (o *offer) onwardLimits(now int64) (l memoryLimits) {
 // upstreamLimits returns the limits that a implies for the routers whose messages are relayed to its neighbour. If the
 // queue limit is exceeded, they include an address limit. The limits widen by half at each hop, so that a limit which has
 // travelled round a ring of routers does not keep itself in force.
-func (a *allowance) passedOn() memoryLimits {
+func (a *allowance) upstreamLimits() memoryLimits {
 	l := memoryLimits{a.queue.Load(), a.address.Load()}
 	if l.queue != 0 && a.queued.Load() > l.queue {
-		l = l.within(memoryLimits{address: max(l.queue/queueShare/queueShare, minLimit)})
+		l = l.stricter(memoryLimits{address: max(l.queue/queueShare/queueShare, minLimit)})
 	}
 	if l.queue, l.address = l.queue*3/2, l.address*3/2; l.address >= noLimitFrom {
 		l.address = 0
@@ -152,7 +152,7 @@ func (o *offer) feedList() []*feed {
 
 // recordFeed records that a message from the peer, which arrived at the time at, is relayed to the router that has set a.
 // It may be called under any lock, and on a nil offer.
-func (o *offer) feeds(a *allowance, at int64) {
+func (o *offer) recordFeed(a *allowance, at int64) {
 	if o == nil || o.link.Load() == nil {
 		return
 	}

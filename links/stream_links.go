@@ -156,14 +156,14 @@ func (w *Way) credited(s *Sender) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if s == w.spare {
-		w.spareAttached()
+		w.handleSpareAttached()
 	}
 	w.keepSpare(w.Conn)
 }
 
 // handleSpareAttached turns the spare link into an idle link, or ends it if the RTT has turned out to be short in the
 // meantime. The caller holds w.mu.
-func (w *Way) spareAttached() {
+func (w *Way) handleSpareAttached() {
 	s := w.spare
 	w.spare = nil
 	if w.Conn.RTT() < buffers.LongRTT {

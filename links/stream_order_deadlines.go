@@ -46,7 +46,7 @@ func (u Upload) Expire(now, timeout int64) (aborted bool) {
 // mayDeadlock reports whether the stream can be in a cycle of waiting streams, because a part of it is outside the agreed
 // order.
 func (o *orderedStream) mayDeadlock() bool {
-	return o.Unordered() || slices.ContainsFunc(o.parts, func(p *streamPart) bool { return p.locked((*streamPart).outOfOrder) })
+	return o.Unordered() || slices.ContainsFunc(o.parts, func(p *streamPart) bool { return p.checkLocked((*streamPart).outOfOrder) })
 }
 
 // jitter returns an addition to the timeout that depends on the stream's id. It spreads the deadlines of the streams in a
@@ -114,7 +114,7 @@ func (o *orderedStream) recall(at Address) {
 		k := p.ticket
 		p.d.mu.Unlock()
 		if next != nil {
-			next.signal(totalorder.Signal{ID: o.ID(), Verb: totalorder.Recall}, by)
+			next.sendSignal(totalorder.Signal{ID: o.ID(), Verb: totalorder.Recall}, by)
 		} else if k != nil && k.passed {
 			k.waiter.Recall(by, true)
 		}

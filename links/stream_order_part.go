@@ -24,9 +24,9 @@ type streamPart struct {
 	d *Delivery
 
 	// Guarded by d.mu.
-	status partState
-	ticket *ticket   // its entry in a local sequencer; nil if it has none
-	kept   keptPlace // keeps a position that the part has left and may come back to; nil for none
+	status      partState
+	ticket      *ticket          // its entry in a local sequencer; nil if it has none
+	placeholder orderPlaceholder // keeps a position that the part has left and may come back to; nil for none
 }
 
 // A partState says whether a part has a position in the agreed order.
@@ -44,21 +44,21 @@ const (
 type partEvent uint8
 
 const (
-	leftPlace   partEvent = iota // the part has given up its position
-	foundPlace                   // it has a position that agrees with the stream's number
-	queuedFirst                  // it has been bound to a worker that has no other incomplete message
-	unqueued                     // its only outgoing delivery has been given back
-	foundWorker                  // a worker has begun it, or it no longer needs one
-	wentBack                     // it has been returned to the previous router
+	leftPosition  partEvent = iota // the part has given up its position
+	foundPosition                  // it has a position that agrees with the stream's number
+	queuedFirst                    // it has been bound to a worker that has no other incomplete message
+	unqueued                       // its only outgoing delivery has been given back
+	foundWorker                    // a worker has begun it, or it no longer needs one
+	wentBack                       // it has been returned to the previous router
 	partEvents
 )
 
 // partStates is the transition table, indexed by state and event.
 var partStates = [...][partEvents]partState{
-	partInOrder:   {leftPlace: partDisplaced, foundWorker: partBegun, wentBack: partReturned},
-	partDisplaced: {foundPlace: partInOrder, queuedFirst: partQueued, foundWorker: partBegun, wentBack: partReturned},
+	partInOrder:   {leftPosition: partDisplaced, foundWorker: partBegun, wentBack: partReturned},
+	partDisplaced: {foundPosition: partInOrder, queuedFirst: partQueued, foundWorker: partBegun, wentBack: partReturned},
 	partQueued:    {unqueued: partDisplaced, foundWorker: partBegun},
-	partBegun:     {leftPlace: partDisplaced},
+	partBegun:     {leftPosition: partDisplaced},
 	partReturned:  {},
 }
 
@@ -72,12 +72,12 @@ func (p *streamPart) step(e partEvent, by *transport.Conn) {
 		return
 	}
 	if p.status = next; next == partInOrder || next == partBegun {
-		p.releaseKept(by)
+		p.releasePlaceholder(by)
 	}
 }
 
 // lockAndStep calls step for a caller that does not hold d.mu.
-func (p *streamPart) note(e partEvent, by *transport.Conn) {
+func (p *streamPart) lockAndStep(e partEvent, by *transport.Conn) {
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
 	p.step(e, by)
@@ -97,14 +97,16 @@ func (p *streamPart) currentTicket() *ticket {
 
 // NeedsPlace reports whether the message has to enter a Turnstile before it is bound to a worker, because it has no sequence
 // number yet or has left its position.
-func (d *Delivery) NeedsPlace() bool { return d.part != nil && d.part.locked((*streamPart).needsPlace) }
+func (d *Delivery) NeedsPlace() bool {
+	return d.part != nil && d.part.checkLocked((*streamPart).needsPlace)
+}
 
 // overtaken reports whether streams with higher numbers may have passed the sequencer before this message. It must then not
 // be queued behind another incomplete message, which might be waiting for it at another address.
-func (d *Delivery) overtaken() bool { return d.ordered() && d.part.locked((*streamPart).cameLate) }
+func (d *Delivery) overtaken() bool { return d.ordered() && d.part.checkLocked((*streamPart).cameLate) }
 
 // checkLocked evaluates a predicate under d.mu. The predicates needsPlace, cameLate and outOfOrder require that lock.
-func (p *streamPart) locked(is func(*streamPart) bool) bool {
+func (p *streamPart) checkLocked(is func(*streamPart) bool) bool {
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
 	return is(p)
@@ -131,7 +133,7 @@ func (p *streamPart) commit() {
 		return
 	}
 	if k.numbered, k.late = true, k.at.commit(k, p.Number(), by); !k.late {
-		p.step(foundPlace, by)
+		p.step(foundPosition, by)
 	}
 }
 
@@ -152,20 +154,20 @@ func (p *streamPart) begin(by *transport.Conn) {
 // the sequencer. A nil p is allowed.
 func (p *streamPart) dropped(by *transport.Conn) {
 	if p != nil && p.d.parent == nil && p.d.Returnable() {
-		p.note(wentBack, by)
+		p.lockAndStep(wentBack, by)
 	}
 	p.begin(by)
 }
 
 // Displace gives up the message's position at its sequencer, after which the message may go to any receiver. The caller must
 // have exclusive ownership of the delivery.
-func (d *Delivery) Displace(by *transport.Conn) { d.leavePlace(false, by) }
+func (d *Delivery) Displace(by *transport.Conn) { d.leavePosition(false, by) }
 
 // Unpin is like Displace, but leaves a placeholder if the message was in order: later streams wait at the old sequencer
 // until the message has a worker or a new position.
-func (d *Delivery) Unpin(by *transport.Conn) { d.leavePlace(true, by) }
+func (d *Delivery) Unpin(by *transport.Conn) { d.leavePosition(true, by) }
 
-func (d *Delivery) leavePlace(keep bool, by *transport.Conn) {
+func (d *Delivery) leavePosition(keep bool, by *transport.Conn) {
 	d.Ordered = false
 	p := d.part
 	if p == nil {
@@ -175,38 +177,38 @@ func (d *Delivery) leavePlace(keep bool, by *transport.Conn) {
 	defer d.mu.Unlock()
 	switch k := p.ticket; {
 	case k == nil:
-	case keep && p.keep(k):
+	case keep && p.keepPlaceholder(k):
 		k.at.keep(k, by)
 	default:
 		k.release(by)
 	}
 	if p.ticket = nil; p.placed.Load() {
-		p.step(leftPlace, by)
+		p.step(leftPosition, by)
 	}
 }
 
 // regainPosition handles a late bid from the next router to which c relays the part. A displaced part is in order again if
 // the bid is no higher than the stream's number, and c has not been given back in the meantime.
-func (p *streamPart) regainPlace(c *Copy, bid totalorder.Signal) {
+func (p *streamPart) regainPosition(c *Copy, bid totalorder.Signal) {
 	if p.ended.Load() || !p.Fits(bid) {
 		return
 	}
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
 	if slices.Contains(p.d.copies, c) && c.relayed {
-		p.step(foundPlace, p.r.Conn())
+		p.step(foundPosition, p.r.Conn())
 	}
 }
 
 // cameBack is called when the only outgoing delivery of the part has been given back. The part keeps its position if it has
 // passed the local sequencer and no worker has begun it. Otherwise it is displaced.
 func (p *streamPart) cameBack(by *transport.Conn) {
-	p.note(unqueued, by)
+	p.lockAndStep(unqueued, by)
 	if !p.d.Ordered || p.ended.Load() || p.currentStatus() == partBegun {
 		p.d.Displace(by)
 	}
 	if p.awaits.Load() {
-		p.changed(by)
+		p.scheduleReview(by)
 	}
 }
 
@@ -215,7 +217,7 @@ func (p *streamPart) cameBack(by *transport.Conn) {
 func (p *streamPart) withdraw(by *transport.Conn) {
 	p.d.mu.Lock()
 	k, status := p.ticket, p.status
-	p.releaseKept(by)
+	p.releasePlaceholder(by)
 	p.d.mu.Unlock()
 	if k == nil {
 		return

@@ -17,20 +17,20 @@ func TestPartStates(t *testing.T) {
 		want     partState
 		releases int
 	}{
-		"new place":          {[]partEvent{foundPlace}, partInOrder, 1},
-		"place, then worker": {[]partEvent{foundPlace, queuedFirst, foundWorker}, partBegun, 1},
+		"new place":          {[]partEvent{foundPosition}, partInOrder, 1},
+		"place, then worker": {[]partEvent{foundPosition, queuedFirst, foundWorker}, partBegun, 1},
 		"idle worker":        {[]partEvent{queuedFirst}, partQueued, 0},
 		"idle worker begins": {[]partEvent{queuedFirst, foundWorker}, partBegun, 1},
 		"credit withdrawn":   {[]partEvent{queuedFirst, unqueued}, partDisplaced, 0},
-		"recalled again":     {[]partEvent{leftPlace}, partDisplaced, 0},
-		"returned":           {[]partEvent{wentBack, foundWorker, foundPlace}, partReturned, 0},
-		"back after its bid": {[]partEvent{foundPlace, leftPlace}, partDisplaced, 1},
+		"recalled again":     {[]partEvent{leftPosition}, partDisplaced, 0},
+		"returned":           {[]partEvent{wentBack, foundWorker, foundPosition}, partReturned, 0},
+		"back after its bid": {[]partEvent{foundPosition, leftPosition}, partDisplaced, 1},
 	} {
 		p, old := new(orderedStream).add(nil), new(countedPlace)
-		if !p.keep(old) {
+		if !p.keepPlaceholder(old) {
 			t.Fatal("a numbered part does not keep its place")
 		}
-		if p.step(leftPlace, nil); p.keep(new(countedPlace)) {
+		if p.step(leftPosition, nil); p.keepPlaceholder(new(countedPlace)) {
 			t.Fatal("a displaced part keeps a second place")
 		}
 		for _, e := range c.events {

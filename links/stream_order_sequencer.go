@@ -62,7 +62,7 @@ func (t *Turnstile) Enter(d *Delivery, w waiter, toRouter bool, by *transport.Co
 	t.mu.Lock()
 	t.tickets.Enter(&p.ticket.Ticket)
 	t.mu.Unlock()
-	p.changed(by)
+	p.scheduleReview(by)
 	return true
 }
 
@@ -98,7 +98,7 @@ func (t *Turnstile) isDue(k *ticket) bool {
 // commit gives k its final number, and reports whether the ticket is late, which means that this sequencer's own bid is
 // higher.
 func (t *Turnstile) commit(k *ticket, number uint64, by *transport.Conn) (late bool) {
-	t.change(by, func() {
+	t.update(by, func() {
 		late = t.tickets.Bid(&k.Ticket) > number
 		t.tickets.Commit(&k.Ticket, number)
 	})
@@ -106,20 +106,20 @@ func (t *Turnstile) commit(k *ticket, number uint64, by *transport.Conn) (late b
 }
 
 func (t *Turnstile) keep(k *ticket, by *transport.Conn) {
-	t.change(by, func() { t.tickets.Keep(&k.Ticket) })
+	t.update(by, func() { t.tickets.Keep(&k.Ticket) })
 }
 
 func (t *Turnstile) use(k *ticket, by *transport.Conn) {
-	t.change(by, func() { t.tickets.Use(&k.Ticket) })
+	t.update(by, func() { t.tickets.Use(&k.Ticket) })
 }
 
 // release removes the ticket from its sequencer. It implements orderPlaceholder.
 func (k *ticket) release(by *transport.Conn) {
-	k.at.change(by, func() { k.at.tickets.Leave(&k.Ticket) })
+	k.at.update(by, func() { k.at.tickets.Leave(&k.Ticket) })
 }
 
 // update runs f under the lock. If another ticket is due as a result, it notifies the incoming link of that ticket's stream.
-func (t *Turnstile) change(by *transport.Conn, f func()) {
+func (t *Turnstile) update(by *transport.Conn, f func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	before := t.tickets.Due()

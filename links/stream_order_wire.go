@@ -25,8 +25,8 @@ const (
 // signals is the signalling state of a link for its latest ordered stream. It is guarded by the lock of the link's
 // connection.
 type signals struct {
-	heard uint64            // stream id in the last signal from the next router; outgoing links only
-	due   totalorder.Signal // to be sent in the next flow frame; its Verb is 0 if there is none
+	lastID uint64            // stream id in the last signal from the next router; outgoing links only
+	due    totalorder.Signal // to be sent in the next flow frame; its Verb is 0 if there is none
 }
 
 // encode adds the unsent signal, if there is one, to the properties of f. A nil s is allowed.
@@ -51,7 +51,7 @@ func decodeSignal(f *frames.Flow) (totalorder.Signal, bool) {
 }
 
 // sendSignal sends g to the previous router. The caller holds the lock of the link's connection.
-func (r *Receiver) signal(g totalorder.Signal) {
+func (r *Receiver) sendSignal(g totalorder.Signal) {
 	if r.gone {
 		return
 	}
@@ -83,9 +83,9 @@ func (r *Receiver) hearSignal(f *frames.Flow) {
 
 // sendSignal sends g to the next router, unless that router's last signal was about another stream. It may be called under
 // any lock; by is the connection whose lock the caller holds, or nil.
-func (s *Sender) signal(g totalorder.Signal, by *transport.Conn) {
+func (s *Sender) sendSignal(g totalorder.Signal, by *transport.Conn) {
 	s.conn.PostFunc(by, func() {
-		if s.gone || s.signals == nil || s.signals.heard != g.ID {
+		if s.gone || s.signals == nil || s.signals.lastID != g.ID {
 			return
 		}
 		// A recall must not replace an unsent signal: GO must not be lost, whereas a recall is repeated.
@@ -106,15 +106,15 @@ func (s *Sender) hearSignal(f *frames.Flow) {
 	if s.signals == nil {
 		s.signals = new(signals)
 	}
-	s.signals.heard = g.ID
+	s.signals.lastID = g.ID
 	c := s.current
 	if c == nil || c.d.part == nil || c.d.part.ID() != g.ID {
-		s.signal(g.Dismiss(), s.conn)
+		s.sendSignal(g.Dismiss(), s.conn)
 		return
 	}
 	o := c.d.part
 	o.r.Conn().PostFunc(s.conn, func() {
-		o.regainPlace(c, g)
+		o.regainPosition(c, g)
 		o.FromNext(nextRouter{c, s}, g, clock.Now())
 		o.r.current.ordered.review()
 	})

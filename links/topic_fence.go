@@ -59,11 +59,11 @@ type fenceKey struct {
 // A confirmation is one request to the Confirmer, for which the messages to an address wait.
 type confirmation struct {
 	ended   bool // the subscription has been confirmed, or fenceTime has passed
-	waiters []fenced
+	waiters []confirmationWaiter
 }
 
 // A confirmationWaiter is notified when a confirmation that it waits for has ended.
-type fenced interface{ confirmed() }
+type confirmationWaiter interface{ confirmed() }
 
 func (c *confirmation) pending() bool { return c != nil && !c.ended }
 
@@ -81,7 +81,7 @@ func (f *fence) active() bool { return f != nil && f.until != 0 }
 
 // await returns the confirmation for which a message to key has to wait, requesting it if necessary, and registers w to be
 // notified of its end. It returns nil if the message need not wait.
-func (f *fence) await(conn *transport.Conn, key fenceKey, w fenced) *confirmation {
+func (f *fence) await(conn *transport.Conn, key fenceKey, w confirmationWaiter) *confirmation {
 	if all := f.asked[fenceKey{}]; conn.Now >= f.until || all != nil && all.ended {
 		f.until, f.asked = 0, nil
 		return nil
@@ -160,7 +160,7 @@ func (r *Receiver) confirmed() {
 // A detachedLink stands in for an incoming link that has ended while its messages were waiting for confirmations. The
 // messages have been moved from the link's backlog to its batch, which is not forwarded while Receiver.withheld is set. The
 // address learns of the end of the link only after these messages.
-type departure struct {
+type detachedLink struct {
 	r       *Receiver
 	pending int   // number of confirmations that have not ended
 	bytes   int64 // the link's contribution to fence.withheld
@@ -173,10 +173,10 @@ func (r *Receiver) withhold() {
 	if f == nil || f.withheld+r.backlog.Bytes() > maxWithheldBytes || r.holder().Pool().Short() {
 		return
 	}
-	d := &departure{r: r, bytes: r.backlog.Bytes()}
+	d := &detachedLink{r: r, bytes: r.backlog.Bytes()}
 	for i := range r.backlog.Frames() {
 		if c := r.backlog.Frames()[i].awaits; c.pending() {
-			if at := slices.Index(c.waiters, fenced(r)); at >= 0 {
+			if at := slices.Index(c.waiters, confirmationWaiter(r)); at >= 0 {
 				c.waiters[at] = d
 				d.pending++
 			}
@@ -189,7 +189,7 @@ func (r *Receiver) withhold() {
 
 // confirmed implements confirmationWaiter. After the last confirmation it forwards the messages, and completes the end of
 // the link.
-func (d *departure) confirmed() {
+func (d *detachedLink) confirmed() {
 	if d.pending--; d.pending == 0 {
 		d.r.peer.fence.withheld -= d.bytes
 		d.r.withheld = false

@@ -70,13 +70,13 @@ type heads map[*Receiver]*head
 type head struct {
 	transfer frames.Transfer // the fields of the merged frame
 	bytes    []byte          // the payload so far
-	nextLook int             // length at which to scan for the address again; it doubles, so the total cost is linear
+	nextScan int             // length at which to scan for the address again; it doubles, so the total cost is linear
 	charged  int64           // bytes of memory charged to the connection
 	done     func()          // the result of Transactions.Begun
 }
 
 // chargeMemory brings the memory that is charged for h up to date.
-func (h *head) weigh(to *buffers.Holder) {
+func (h *head) chargeMemory(to *buffers.Holder) {
 	size := int64(cap(h.bytes) + len(h.transfer.State.Raw))
 	to.Charge(size - h.charged)
 	h.charged = size
@@ -97,18 +97,18 @@ func (r *Receiver) sortTransactional(t *frames.Transfer, payload buffers.Slice, 
 	}
 	var to []byte
 	known := !t.More || t.Aborted || len(b) >= maxEnvelope
-	if known || h == nil || len(b) >= h.nextLook {
+	if known || h == nil || len(b) >= h.nextScan {
 		var found bool
 		to, found = destinationIn(b, t.MessageFormat)
 		if known = known || found; h != nil {
-			h.nextLook = 2 * len(b)
+			h.nextScan = 2 * len(b)
 		}
 	}
 	if r.inTransaction = !known; !known {
 		if h == nil {
 			h = r.peer.keepHead(r, t, b)
 		}
-		h.weigh(r.holder())
+		h.chargeMemory(r.holder())
 		payload.Release()
 		r.Session().Pulled(1)
 		return nil

@@ -21,7 +21,7 @@ func (r *roster) check(now int64) {
 		return
 	}
 	for _, g := range r.dormant.byRouter {
-		if loaded(g); !g.mayRest(max(now, g.askAgain)) || g.dormantCost != g.Cost {
+		if loaded(g); !g.mayBeDormant(max(now, g.askAgain)) || g.dormantCost != g.Cost {
 			panic(fmt.Sprintf("BUG: a ledger is dormant: %+v", g))
 		}
 	}

@@ -84,7 +84,7 @@ func (d *dormantLedgers) class(cost uint32) *indexed.Heap[*LedgerThere] {
 
 // mayBeDormant reports whether the ledger needs no attention: its router has receivers and may be asked at any time, and
 // there is no credit, no pending request and no record to send or to repeat.
-func (g *LedgerThere) mayRest(now int64) bool {
+func (g *LedgerThere) mayBeDormant(now int64) bool {
 	return g.standing == serving && !g.negotiates() && now >= g.askAgain
 }
 
@@ -98,7 +98,7 @@ func (r *roster) retire(now int64) {
 		r.dormant = &dormantLedgers{byRouter: make(map[*Router]*LedgerThere)}
 	}
 	r.engaged = slices.DeleteFunc(r.engaged, func(g *LedgerThere) bool {
-		if excess == 0 || !g.mayRest(now) {
+		if excess == 0 || !g.mayBeDormant(now) {
 			return false
 		}
 		excess--

@@ -22,29 +22,29 @@ type broker struct {
 
 const (
 	// assumedBrokerBacklog is the number of messages that is assumed for a broker's queue that may not be empty.
-	queueBacklog = 2000
+	assumedBrokerBacklog = 2000
 	// brokerResponseTime is how long a broker may take to use credit, in addition to the round trip.
-	queueDelay = int64(200 * time.Millisecond)
+	brokerResponseTime = int64(200 * time.Millisecond)
 	// brokerReturnDelay is how long a broker's message waits here, if the credit for which it was fetched has gone, before
 	// it is released for the other consumers of the queue.
-	queueReturnDelay = int64(2 * time.Second)
+	brokerReturnDelay = int64(2 * time.Second)
 	// brokerPriority is the priority assumed for a broker's backlog. It is that of a message without a header.
-	queuePriority = 4
+	brokerPriority = 4
 )
 
 // completeOffer fills in the fields of an offer that a router would have reported, and that a broker does not.
-func (q *broker) complete(o *links.Offer, now int64) {
+func (q *broker) completeOffer(o *links.Offer, now int64) {
 	if o.Credit == 0 {
-		q.expect(now, o.RTT)
+		q.extendBusy(now, o.RTT)
 	}
-	o.Shared, o.Stored, o.Priority = true, true, queuePriority
+	o.Shared, o.Stored, o.Priority = true, true, brokerPriority
 	if !o.Paused && now < q.busyUntil {
-		o.Available = queueBacklog
+		o.Available = assumedBrokerBacklog
 	}
 }
 
 // extendBusy assumes a backlog for as long as the broker may take to use credit that it gets now.
-func (q *broker) expect(now, rtt int64) { q.busyUntil = now + queueDelay + rtt }
+func (q *broker) extendBusy(now, rtt int64) { q.busyUntil = now + brokerResponseTime + rtt }
 
 // idleAt returns when the broker's queue will count as empty because its credit has stayed unused. It returns 0 if the
 // source is not a broker, has no credit, or counts as empty already.

@@ -45,11 +45,11 @@ func (m *edgeCredit) checkThresholds(p *edgePeer, b *backlog, now int64) {
 	if s == nil || !s.isActive() {
 		return
 	}
-	if at := s.next(now); at != 0 {
+	if at := s.nextDeadline(now); at != 0 {
 		assert(armedBy(byDeadline, at), "a source would miss its deadline", s)
 	}
 	if !s.notified {
-		free := int64(s.creditForAFlow())
+		free := int64(s.creditThreshold())
 		hearsOfCredit := armedBy(byCredit, free+int64(p.ownCredit())) && armedBy(byRemoteCredit, free)
 		assert(!s.exact || hearsOfCredit, "a source would not hear of credit", s)
 		assert(!s.surplus && !s.awaitsOtherBrokers(), "a broker is overlooked", s)

@@ -66,7 +66,7 @@ func (s *source) recount() {
 
 // noteChanged must follow each change of a source. It updates the totals and the subsets, marks the source's queues for
 // ranking, and marks its peer for a visit when the address is unlocked.
-func (s *source) changed() {
+func (s *source) noteChanged() {
 	s.recount()
 	if e := s.remote.waits.edges; e != nil {
 		for _, q := range e.of(s.request.Side) {

@@ -190,7 +190,7 @@ func (w *watchlist) arm(p *edgePeer, t *thresholds) {
 
 // ofSource sets the thresholds at which source.notify or source.tick may have work to do.
 func (t *thresholds) ofSource(s *source, now int64) {
-	if at := s.next(now); at != 0 {
+	if at := s.nextDeadline(now); at != 0 {
 		t.of[byDeadline] = at
 	}
 	switch {
@@ -198,16 +198,16 @@ func (t *thresholds) ofSource(s *source, now int64) {
 	case s.remote.dests.multicasts(), s.awaitsOtherBrokers():
 		t.of[byCredit] = always
 	case s.exact:
-		free := s.creditForAFlow()
-		if s.link.Peer().MeshCredit && !s.Stored && s.ahead(now, free-1) > 0 {
-			free = max(free-s.ahead(now, 0), 1)
+		free := s.creditThreshold()
+		if s.link.Peer().MeshCredit && !s.Stored && s.prefetchSize(now, free-1) > 0 {
+			free = max(free-s.prefetchSize(now, 0), 1)
 		}
 		t.of[byCredit], t.of[byRemoteCredit] = int64(free+s.peer.ownCredit()), int64(free)
 	}
 }
 
 // creditThreshold returns the free credit at which the window, without prefetch, justifies a flow frame.
-func (s *source) creditForAFlow() int { return s.worthAFlow() - len(s.reserved) + s.waiting }
+func (s *source) creditThreshold() int { return s.flowThreshold() - len(s.reserved) + s.waiting }
 
 // awaitsOtherBrokers reports whether the source has a broker's backlog and no credit, and may have to make a request as
 // soon as other brokers have used their credit.
@@ -222,7 +222,7 @@ func (t *thresholds) ofProxy(p *edgePeer, own int) {
 		t.of[byBacklog] = always
 		return
 	}
-	known, left := p.known(), int(p.dest.left())
+	known, left := p.knownBacklog(), int(p.dest.left())
 	t.of[byBacklog] = int64(own + max(left, 2*known) + 1)
 	t.urgent, t.urgency = int64(own+left+1), p.reported.Priority
 	if !p.reported.Stored {

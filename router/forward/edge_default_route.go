@@ -37,7 +37,7 @@ type edgeView struct {
 
 // routes reports whether a message takes the default route, and if so, whether it also goes to the local receivers. The
 // function follows reports whether earlier messages to the same address are still on that route.
-func (v edgeView) ways(follows func() bool) (up, local bool) {
+func (v edgeView) routes(follows func() bool) (up, local bool) {
 	switch {
 	case v.local && !v.multicast, v.workQueue:
 		return false, false
@@ -50,7 +50,7 @@ func (v edgeView) ways(follows func() bool) (up, local bool) {
 
 // noteSent records that a message to the given address takes the route. The function inFlight counts the messages on the
 // route, including this message.
-func (r *defaultRoute) sent(to []byte, inFlight func() int64) {
+func (r *defaultRoute) noteSent(to []byte, inFlight func() int64) {
 	if r.newer != nil && bytes.Equal(r.last, to) {
 		return
 	}

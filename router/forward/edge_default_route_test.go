@@ -20,7 +20,7 @@ func TestDefaultRoute_Ways(t *testing.T) {
 		"the fallback takes that copy":      {view: edgeView{stranded: true, fallback: true}},
 		"the fallback takes it":             {view: edgeView{multicast: true, fallback: true}},
 	} {
-		if up, local := c.view.ways(func() bool { return c.follows }); up != c.up || local != c.local {
+		if up, local := c.view.routes(func() bool { return c.follows }); up != c.up || local != c.local {
 			t.Errorf("%s: up %v, local %v", name, up, local)
 		}
 	}
@@ -31,7 +31,7 @@ func TestDefaultRoute_RemembersWhatIsInFlight(t *testing.T) {
 	var r defaultRoute
 	inFlight := func() int64 { return window }
 	for i := range 10 * window {
-		r.sent([]byte(strconv.Itoa(i)), inFlight)
+		r.noteSent([]byte(strconv.Itoa(i)), inFlight)
 		if oldest := max(i-window+1, 0); !r.carries([]byte(strconv.Itoa(oldest)), inFlight) {
 			t.Fatalf("address %d was forgotten at message %d", oldest, i)
 		}

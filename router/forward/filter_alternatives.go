@@ -112,12 +112,12 @@ func (s *Destination) setAlternatives(c *condition, parts []*summary.Compiled, c
 		a.subscriber().learnFrom(parts, by)
 		return
 	}
-	indexed := s.wants == c && !s.plain()
+	indexed := s.wants == c && !s.isUnfiltered()
 	if !complete && (len(parts) <= fewParts || !indexed) {
 		parts = nil
 	}
 	switch {
-	case !a.dests.has(s), len(parts) == 0 && s.plain():
+	case !a.dests.has(s), len(parts) == 0 && s.isUnfiltered():
 		s.wants = c
 		c.summary.set(parts, complete, func(*filter.Filter, int) {})
 	case indexed && len(parts) > 0:
@@ -182,7 +182,7 @@ func (x *alternatives) count(f *filter.Filter, n int, report func(*filter.Filter
 }
 
 // isUnfiltered reports whether s has no condition, or has a summary without any parts in use.
-func (s *Destination) plain() bool {
+func (s *Destination) isUnfiltered() bool {
 	return s.wants == nil || s.wants.summary != nil && len(s.wants.summary.parts) == 0
 }
 
@@ -203,7 +203,7 @@ func (s *Destination) filters(yield func(*filter.Filter) bool) {
 // asksFor reports whether s has a filter with this key of filterDemand.uses. An unfiltered destination has keyEverything.
 func (s *Destination) asksFor(key string) bool {
 	switch {
-	case s.plain():
+	case s.isUnfiltered():
 		return key == keyEverything
 	case s.wants.summary == nil:
 		return key == demandKey(s.wants.filter)

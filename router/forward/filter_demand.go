@@ -60,10 +60,10 @@ func (x *filterDemand) count(f *filter.Filter, public bool, n int) (changed bool
 	forEdges, forMesh := min(before.all, u.all) < 2, (before.public == 0) != (u.public == 0)
 	inParts := key != keyEverything && key != keyUsesTime
 	if inParts && forEdges {
-		u.part = place(&x.all, u.part, key, u.all)
+		u.part = updatePart(&x.all, u.part, key, u.all)
 	}
 	if inParts && forMesh {
-		u.publicPart = place(&x.public, u.publicPart, key, u.public)
+		u.publicPart = updatePart(&x.public, u.publicPart, key, u.public)
 	}
 	if x.uses[key] = u; u.all == 0 {
 		delete(x.uses, key)
@@ -73,7 +73,7 @@ func (x *filterDemand) count(f *filter.Filter, public bool, n int) (changed bool
 
 // updatePart updates l after the number of uses of a key has changed, and returns the part that contains the key, or nil if
 // it is unused. The argument p is the key's previous part, or nil. If the key stays, its part is marked to be sent again.
-func place(l *summary.Layout, p *summary.Part, key string, uses int) *summary.Part {
+func updatePart(l *summary.Layout, p *summary.Part, key string, uses int) *summary.Part {
 	switch {
 	case p == nil:
 		return l.Add(key)
@@ -99,7 +99,7 @@ func (x *filterDemand) track(dest *Destination, n int) {
 
 // scanPublic adds to scan the filters of the receivers at this router and its edge routers.
 func (x *filterDemand) scanPublic(scan *summary.Scan) {
-	scanUnplaced(scan, func(key string) bool { return x.uses[key].public > 0 })
+	scanSpecialKeys(scan, func(key string) bool { return x.uses[key].public > 0 })
 	scan.Include(&x.public, nil)
 }
 
@@ -111,12 +111,12 @@ func (x *filterDemand) scanFor(scan *summary.Scan, side *links.Side) {
 		uses := x.uses[key].all
 		return uses > 1 || uses == 1 && (own == nil || !own.asksFor(key))
 	}
-	scanUnplaced(scan, wanted)
+	scanSpecialKeys(scan, wanted)
 	scan.Include(&x.all, wanted)
 }
 
 // scanSpecialKeys records in scan whether there is demand under keyEverything or keyUsesTime, which no part contains.
-func scanUnplaced(scan *summary.Scan, wanted func(key string) bool) {
+func scanSpecialKeys(scan *summary.Scan, wanted func(key string) bool) {
 	if wanted(keyEverything) {
 		scan.Everything()
 	}

@@ -62,7 +62,7 @@ func (p *destinations) indexFilters(dest *Destination) (changed bool) {
 	switch {
 	case p.selection != nil:
 		return p.selection.add(dest)
-	case dest.plain():
+	case dest.isUnfiltered():
 		return false
 	}
 	p.selection = new(selection)
@@ -110,7 +110,7 @@ func (x *selection) remove(dest *Destination) (changed bool) {
 // changed.
 func (x *selection) countAll(dest *Destination, n int) (changed bool) {
 	x.demand.track(dest, n)
-	if dest.plain() {
+	if dest.isUnfiltered() {
 		x.plain = changeSet(x.plain, nil, dest, n)
 		return x.demand.count(nil, dest.announced(), n)
 	}

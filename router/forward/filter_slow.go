@@ -29,7 +29,7 @@ const (
 	slowFilterDelay = int64(50 * time.Millisecond)
 	// backlogTimeout takes the place of the slow-receiver timeout at an address that has none. It is also how long a backlog
 	// must last before it is reported. It is in nanoseconds.
-	backlogPatience = int64(time.Second)
+	backlogTimeout = int64(time.Second)
 )
 
 // A filterUsage holds a backlog's measurements of its delay, and of the connections that cause it. It is guarded by the lock
@@ -93,7 +93,7 @@ func (b *filterBacklog) culprit() *Destination {
 // measurement, because all its workers have the same filter.
 func (b *filterBacklog) measuredCulprit() *Destination {
 	a := b.a.held()
-	if a.subscriber().screens() {
+	if a.subscriber().hasSharedFilter() {
 		return a.nearestWithFilters()
 	}
 	if dest := b.usage.heaviest; dest != nil && a.dests.has(dest) {
@@ -106,7 +106,7 @@ func (b *filterBacklog) measuredCulprit() *Destination {
 // there is none.
 func (a lockedAddress) nearestWithFilters() (found *Destination) {
 	for _, dest := range a.dests.list {
-		if !dest.plain() || a.subscriber().screens() {
+		if !dest.isUnfiltered() || a.subscriber().hasSharedFilter() {
 			found = dest
 			if !dest.isRemote() {
 				break
@@ -138,8 +138,8 @@ func (b *filterBacklog) sweep(now int64) {
 	if b.len() > 0 && u.busySince == 0 {
 		u.busySince = now
 	}
-	timeout, users := cmp.Or(a.Patience, backlogPatience), b.measure()
-	if u.lag.exceeds(timeout, now, b.done, b.len()) {
+	timeout, users := cmp.Or(a.Patience, backlogTimeout), b.measure()
+	if u.lag.measure(timeout, now, b.done, b.len()) {
 		b.slowDown(users, timeout)
 		u.skippedAt = now
 	}
@@ -227,7 +227,7 @@ func (b *filterBacklog) measure() []filterUser {
 // a reply address are never marked.
 func (b *filterBacklog) slowDown(users []filterUser, timeout int64) {
 	a, u := b.a.held(), &b.usage
-	if a.subscriber().screens() {
+	if a.subscriber().hasSharedFilter() {
 		a.subscriber().setSlow(a.Patience > 0)
 		return
 	}
@@ -236,7 +236,7 @@ func (b *filterBacklog) slowDown(users []filterUser, timeout int64) {
 	}
 	heavy := heavyUsers(users, u.messages, b.len(), int64(time.Second), timeout)
 	for _, dest := range a.dests.list {
-		if _, is := heavy[dest.owner()]; is && !dest.plain() && dest.maySkipFilters() {
+		if _, is := heavy[dest.owner()]; is && !dest.isUnfiltered() && dest.maySkipFilters() {
 			a.dests.selection.setSlow(dest, true)
 		}
 	}
@@ -380,7 +380,7 @@ func (a *Address) FilterBacklog(now int64) (f FilterBacklog, is bool) {
 	la := a.lock()
 	defer la.mu.Unlock()
 	b := la.backlog()
-	if b == nil || !b.hasSlow() && (b.usage.busySince == 0 || now-b.usage.busySince < backlogPatience) {
+	if b == nil || !b.hasSlow() && (b.usage.busySince == 0 || now-b.usage.busySince < backlogTimeout) {
 		return f, false
 	}
 	dest := b.culprit()

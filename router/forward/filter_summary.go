@@ -27,8 +27,8 @@ func (a *Address) ScanSummary(scan *summary.Scan) {
 	la := a.lock()
 	defer la.mu.Unlock()
 	switch {
-	case la.subscriber().tellsFilter():
-		scan.Include(la.subscriber().told, nil)
+	case la.subscriber().announcesFilter():
+		scan.Include(la.subscriber().filterSummary, nil)
 	case la.dests.selection == nil || !la.multicasts() || la.wantsAll():
 		scan.Everything()
 	default:
@@ -65,7 +65,7 @@ func (a *Address) SummaryFeed(r *links.Receiver) links.SummaryFeed {
 	return func(maxBytes, budget int) (update []byte, told int, more bool) {
 		scan, side := tracker.Scan(min(budget, summary.MaxBytes)), r.Peer().Side
 		var groups []*group
-		if a.isTopic() && isFollower(r) {
+		if a.isTopic() && isDemandDriven(r) {
 			groups = a.topic.groups(nil, a.topic.name)
 		}
 		la := a.lock()
@@ -85,8 +85,8 @@ func (a *Address) SummaryFeed(r *links.Receiver) links.SummaryFeed {
 // scanFor adds to scan the filters that the destinations apply to messages from the edge connection side.
 func (a lockedAddress) scanFor(scan *summary.Scan, side *links.Side) {
 	switch list := a.dests.list; {
-	case a.subscriber().tellsFilter():
-		scan.Include(a.subscriber().told, nil)
+	case a.subscriber().announcesFilter():
+		scan.Include(a.subscriber().filterSummary, nil)
 	case !a.multicasts() || a.wantsAll():
 		scan.Everything()
 	case a.dests.selection != nil:
@@ -102,7 +102,7 @@ const plainForAll = 2
 
 // hasSummary reports whether edge links may have been sent a summary with filters for the address.
 func (a lockedAddress) hasSummary() bool {
-	return a.multicasts() && a.dests.selection != nil || a.isTopic() && a.topic.summarized || a.subscriber().tellsFilter()
+	return a.multicasts() && a.dests.selection != nil || a.isTopic() && a.topic.summarized || a.subscriber().announcesFilter()
 }
 
 // summaryChanged notifies the edge links and the mesh that the summary may have changed. For a wildcard subscription, it

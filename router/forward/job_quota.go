@@ -43,7 +43,7 @@ func (s *Destination) checkQuota(by *transport.Conn) (changed bool) {
 	if full {
 		a.remote.creditFell()
 	} else {
-		a.remote.credited(s, s.left(), by)
+		a.remote.noteCredit(s, s.left(), by)
 	}
 	return true
 }

@@ -40,7 +40,7 @@ func (a lockedAddress) hasCreator() bool {
 }
 
 // awaitsConsumer reports whether the address is a temporary queue without a consumer.
-func (a lockedAddress) awaitsConsumer() bool { return a.replies != nil && a.vacancy() != nil }
+func (a lockedAddress) awaitsConsumer() bool { return a.replies != nil && a.placeholder() != nil }
 
 // acceptEarly accepts d, a reply that has just been queued for a future consumer, if the queue can afford to keep it.
 func (a lockedAddress) acceptEarly(d *links.Delivery, by *transport.Conn) {
@@ -70,7 +70,7 @@ func (a lockedAddress) sweepEarlyReplies(now int64) (dropped bool) {
 		return false
 	}
 	overdue := func(d *links.Delivery) bool {
-		waited := now - max(d.Arrived, a.vacancy().since)
+		waited := now - max(d.Arrived, a.placeholder().since)
 		switch {
 		case !d.Complete():
 		case d.Settled():
@@ -88,8 +88,8 @@ func (a lockedAddress) sweepEarlyReplies(now int64) (dropped bool) {
 
 // handleConsumerAttached removes the placeholder consumer of a temporary queue to which dest has just been added. If dest
 // has a filter, the queued replies enter the address again, so that the filter is applied to them.
-func (a lockedAddress) consumerCame(dest *Destination) {
-	a.removeVacancy()
+func (a lockedAddress) handleConsumerAttached(dest *Destination) {
+	a.removePlaceholder()
 	if dest.wants == nil {
 		return
 	}
@@ -107,8 +107,8 @@ func (a lockedAddress) closedToReceivers() bool {
 
 // handleCreatorDetached is called when the link that created a temporary destination has detached. It ends the wait for a
 // consumer, and makes the senders check their credit gate again. The caller must not hold the lock of the address.
-func (a *Address) creatorLeft() {
-	a.endVacancy(func(la lockedAddress, _ *vacancy) bool { return la.closedToReceivers() })
+func (a *Address) handleCreatorDetached() {
+	a.endPlaceholderIf(func(la lockedAddress, _ *placeholder) bool { return la.closedToReceivers() })
 	la := a.lock()
 	defer la.mu.Unlock()
 	la.senders.tell(nil)

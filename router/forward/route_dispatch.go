@@ -26,21 +26,21 @@ type dispatcher struct {
 	r      *links.Receiver // the incoming link
 	origin origin          // the link's target; nil for messages that are republished (topic_republish.go)
 	// resumedBacklog is the backlog from which the messages are being taken, or nil if they have just arrived.
-	resumes *publishBacklog
+	resumedBacklog *publishBacklog
 
 	// sorts is set if the batch comes from a client, and is large enough that it pays to cache name lookups in names and to
 	// merge similar small messages into batched deliveries.
 	sorts bool
 	names nameCache
 
-	parcels   []parcel         // the collected deliveries, one element for each address
-	byAddress map[*Address]int // the index of each address in addressBatches
+	addressBatches []addressBatch   // the collected deliveries, one element for each address
+	byAddress      map[*Address]int // the index of each address in addressBatches
 	// targets holds, at an edge router, the addresses that exchange bindings have led to, each with its exchange and target.
 	// It is used to find the route to the interior router for these addresses (edge_uplink.go).
 	targets map[*Address]boundTarget
 
 	publication
-	published publishedRun // messages for subscriptions that are not in addressBatches yet
+	published publishedBatch // messages for subscriptions that are not in addressBatches yet
 }
 
 // An origin is the target of an incoming link: an Address, or the anonymous terminus.
@@ -53,10 +53,10 @@ type origin interface {
 }
 
 // An addressBatch holds the deliveries that a dispatcher has collected for one address.
-type parcel struct {
-	to    *Address
-	batch []*links.Delivery
-	open  bool // further messages may be merged into the last delivery of batch
+type addressBatch struct {
+	to        *Address
+	batch     []*links.Delivery
+	mergeable bool // further messages may be merged into the last delivery of batch
 }
 
 var dispatcherPool = sync.Pool{New: func() any {
@@ -76,7 +76,7 @@ func (p *dispatcher) close() {
 	p.forgetTopic()
 	clear(p.targets)
 	p.names.reset()
-	p.r, p.origin, p.resumes, p.sorts = nil, nil, nil, false
+	p.r, p.origin, p.resumedBacklog, p.sorts = nil, nil, nil, false
 	dispatcherPool.Put(p)
 }
 
@@ -164,47 +164,47 @@ func (p *dispatcher) publishOrAdd(a *Address, batch []*links.Delivery) {
 
 // add collects a delivery, or a share of a forked delivery, whose final address is a.
 func (p *dispatcher) add(a *Address, d *links.Delivery) {
-	c := p.parcel(a)
-	c.batch, c.open = append(c.batch, d), false
+	c := p.batchFor(a)
+	c.batch, c.mergeable = append(c.batch, d), false
 }
 
 // merge collects messages of an anonymous link that are addressed to a. Unlike add, it merges similar consecutive messages
 // for a into one batched delivery.
 func (p *dispatcher) merge(a *Address, batch []*links.Delivery) {
-	c := p.parcel(a)
+	c := p.batchFor(a)
 	for _, d := range batch {
-		if !c.open || !c.batch[len(c.batch)-1].Merge(d) {
-			c.batch, c.open = append(c.batch, d), true
+		if !c.mergeable || !c.batch[len(c.batch)-1].Merge(d) {
+			c.batch, c.mergeable = append(c.batch, d), true
 		}
 	}
 }
 
 // batchFor returns the addressBatch of a, and creates it if necessary. The pointer is valid until the next call.
-func (p *dispatcher) parcel(a *Address) *parcel {
-	if n := len(p.parcels); n > 0 && p.parcels[n-1].to == a {
-		return &p.parcels[n-1]
+func (p *dispatcher) batchFor(a *Address) *addressBatch {
+	if n := len(p.addressBatches); n > 0 && p.addressBatches[n-1].to == a {
+		return &p.addressBatches[n-1]
 	}
 	i, ok := p.byAddress[a]
 	if !ok {
-		i = len(p.parcels)
-		p.parcels = slices.Grow(p.parcels, 1)[:i+1] // reuses the element's slice from an earlier batch
-		p.parcels[i].to, p.byAddress[a] = a, i
+		i = len(p.addressBatches)
+		p.addressBatches = slices.Grow(p.addressBatches, 1)[:i+1] // reuses the element's slice from an earlier batch
+		p.addressBatches[i].to, p.byAddress[a] = a, i
 	}
-	return &p.parcels[i]
+	return &p.addressBatches[i]
 }
 
 // flush enqueues all collected deliveries at their addresses.
 func (p *dispatcher) flush() {
-	p.endPublishedRun()
-	if len(p.parcels) == 0 {
+	p.flushPublishedBatch()
+	if len(p.addressBatches) == 0 {
 		return
 	}
-	for i, c := range p.parcels {
+	for i, c := range p.addressBatches {
 		p.enqueue(c.to, c.batch)
 		clear(c.batch)
-		p.parcels[i] = parcel{batch: c.batch[:0]}
+		p.addressBatches[i] = addressBatch{batch: c.batch[:0]}
 	}
-	p.parcels = p.parcels[:0]
+	p.addressBatches = p.addressBatches[:0]
 	clear(p.byAddress)
 }
 

@@ -22,7 +22,7 @@ func PlacesOf(name string, phases []*Address) (p Places) {
 	sides := map[*links.Side]struct{}{}
 	for _, from := range phases {
 		p.Spreads = p.Spreads || from.Spreads()
-		for _, a := range append(from.feeds(name), from) {
+		for _, a := range append(from.downstream(name), from) {
 			la := a.lock()
 			for _, dest := range la.dests.routers {
 				if dest.isRemote() {

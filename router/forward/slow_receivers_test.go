@@ -22,7 +22,7 @@ func TestLagExceeds(t *testing.T) {
 	} {
 		g, got := lag{}, -1
 		for i, s := range c.sweeps {
-			if g.exceeds(limit, int64(i+1), s.done, s.outstanding) && got < 0 {
+			if g.measure(limit, int64(i+1), s.done, s.outstanding) && got < 0 {
 				got = i
 			}
 		}

@@ -45,7 +45,7 @@ func (s *subscriber) announcesStreaming() bool {
 }
 
 // handleStreamingNotice records a notice from another router. s may be nil.
-func (s *subscriber) hearStreaming(now int64) {
+func (s *subscriber) handleStreamingNotice(now int64) {
 	if s != nil {
 		s.busy.until = now + noticeLifetime
 	}

@@ -63,5 +63,5 @@ func (a *Address) FanOut() []*Address {
 	if !a.resolves() {
 		return nil
 	}
-	return a.feeds("")
+	return a.downstream("")
 }

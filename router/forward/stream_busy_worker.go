@@ -44,7 +44,7 @@ func (s *Destination) checkOccupied(by *transport.Conn) {
 	was := s.occupied()
 	s.setMidStream(0)
 	if was {
-		s.address.held().remote.credited(s, s.left(), by)
+		s.address.held().remote.noteCredit(s, s.left(), by)
 	}
 }
 

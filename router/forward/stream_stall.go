@@ -52,7 +52,7 @@ func (a *Address) abortStalled(now int64) {
 		a.releaseBlockedReplies(now)
 	}
 	la := a.lock()
-	waiting := la.awaited()
+	waiting := la.hasWaitingMessages()
 	var blocked []*links.Sender
 	for _, d := range la.dests.list {
 		if d.Partial() && (waiting || d.Pending() > 0) {
@@ -71,8 +71,8 @@ func (a *Address) abortStalled(now int64) {
 }
 
 // hasWaitingMessages reports whether messages wait for any of the destinations, here or at other routers.
-func (a lockedAddress) awaited() bool {
-	return a.waits.count > 0 || a.waits.edges.pending() > 0 || a.remote.expects()
+func (a lockedAddress) hasWaitingMessages() bool {
+	return a.waits.count > 0 || a.waits.edges.pending() > 0 || a.remote.expectsRemoteMessages()
 }
 
 // stallTimeout returns the stall timeout of the address. It takes the lock of the address.

@@ -13,7 +13,7 @@ func arrival(at int64) entry { return entry{d: &links.Delivery{Arrived: at}, lef
 // The most urgent message goes first, and then the oldest, whichever queue it is in and however it got there.
 func TestWaiting_Order(t *testing.T) {
 	var w waiting
-	other := w.queue(&queue{Provenance: links.Provenance{Origin: 1}})
+	other := w.findOrAddQueue(&queue{Provenance: links.Provenance{Origin: 1}})
 	w.push(&w.plain, arrival(2), 4, nil, nil)
 	w.push(other, arrival(3), 4, nil, nil)
 	w.push(&w.plain, arrival(5), 4, nil, nil)
@@ -30,7 +30,7 @@ func TestWaiting_Order(t *testing.T) {
 
 func TestWaiting_BlockedQueueHoldsUpNoOther(t *testing.T) {
 	var w waiting
-	other := w.queue(&queue{Provenance: links.Provenance{Origin: 1}})
+	other := w.findOrAddQueue(&queue{Provenance: links.Provenance{Origin: 1}})
 	w.push(&w.plain, arrival(1), 4, nil, nil)
 	w.push(other, arrival(2), 4, nil, nil)
 	w.pass(&w.plain)

@@ -90,7 +90,7 @@ func CountsAsAttempt(outcome messaging.DeliveryState) bool {
 
 // asksForRedelivery reports whether an outcome asks only for another delivery: it is released, or modified without
 // undeliverable-here and without annotations.
-func asksAgain(outcome messaging.DeliveryState) bool {
+func asksForRedelivery(outcome messaging.DeliveryState) bool {
 	if outcome.Kind != messaging.StateModified {
 		return outcome.Kind == messaging.StateReleased
 	}

@@ -140,7 +140,7 @@ func (d Disposition) redelivers(state messaging.DeliveryState) bool {
 	case !d.Sent, (d.LastRollback || d.Job) && CountsAsAttempt(state): // a job that is rolled back counts as refused
 		return false
 	case retries.Any(AfterRollback):
-		return asksAgain(state)
+		return asksForRedelivery(state)
 	case retries.Any(AfterRelease) && !retries.Any(AfterRefusal):
 		return d.Closing && state.Kind == messaging.StateReleased
 	}

@@ -151,7 +151,7 @@ func (s *Stream[K]) owesBid(k K) bool  { return s.next[k].Verb == Ask }
 // report sends the result of a round to the previous router. The root has none, and answers the signal itself.
 func (s *Stream[K]) report(g Signal, now int64) {
 	if s.root {
-		s.hear(g.Answer(), now)
+		s.handleDownward(g.Answer(), now)
 	} else {
 		s.router.Up(g)
 	}
@@ -164,12 +164,12 @@ func (s *Stream[K]) FromPrevious(g Signal, now int64) {
 			g.Number++
 		}
 		g.Unordered = false // the stream has not ended at this router, so the flag must not be passed down
-		s.hear(g, now)
+		s.handleDownward(g, now)
 	}
 }
 
 // handleDownward handles ASK or GO, and passes it on to the next routers. A final number above MaxNumber aborts the stream.
-func (s *Stream[K]) hear(g Signal, now int64) {
+func (s *Stream[K]) handleDownward(g Signal, now int64) {
 	switch {
 	case g.Verb == Ask && s.step(asked):
 		s.depth, s.askedAt = g.Number, now

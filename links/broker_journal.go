@@ -16,12 +16,16 @@ import (
 // refuses a message by ending the link or the session. It does not say which message it refused, and it drops the outcomes
 // of the other messages in flight, so one bad message would make the messages of other clients fail.
 //
-// A Sender with a journal therefore sends messages unsettled, and records the bytes of each until its outcome arrives. After
+// A Sender with a journal therefore sends messages unsettled, and records the bytes of each until its outcome arrives. The
+// journal is bounded: a message that outgrows it, or that still finds it full after outcomeTimeout, cannot be resent. After
 // a refusal the link is reattached (broker_reattach.go), and the records are resent one at a time. A message that ends the
 // link while it is "solo", the only message in flight, is rejected with the broker's error.
 //
 // Resending a message that the broker had already stored creates a duplicate. To avoid that, a message that is likely to be
-// refused (broker_suspects.go) is not sent until all earlier messages have their outcomes.
+// refused is not sent until all earlier messages have their outcomes, or outcomeTimeout has passed without progress. A
+// message is judged by its traits: its incoming link, and its shape, a hash of the features that brokers check. A message
+// that has a trait in common with a refused one is a suspect, and is deferred until its trial, in which it is sent solo
+// (broker_suspects.go).
 //
 // A journal is guarded by the lock of the Sender's connection. Its times are clock.Now values, in nanoseconds.
 type journal struct {

@@ -13,8 +13,8 @@ import (
 )
 
 // This file attaches a new AMQP link for a Sender (an outgoing link) that has a journal, when the broker ends the old one.
-// The journal (broker_journal.go) keeps a record, a copy of the bytes, of each message without an outcome, because RabbitMQ
-// refuses a message by ending the link without naming the message.
+// The journal (broker_journal.go) keeps a record, a copy of the bytes, of each message without an outcome, as far as it has
+// room, because RabbitMQ refuses a message by ending the link without naming the message.
 //
 // The Sender remains a destination of its address, and keeps its queue, while the link is replaced. If a message may have
 // caused the end and it is not known which, the records are resent "solo" (one at a time) to find it. If the link ended for
@@ -210,7 +210,8 @@ func (j *journal) failAll() {
 	}
 }
 
-// close turns the journal off. It fails all records, and returns the deferred messages to the Sender's queue.
+// close turns the journal off. It fails all records, and returns the deferred messages (which the journal has held back as
+// likely to be refused) to the Sender's queue.
 func (j *journal) close() {
 	j.state = journalOff
 	j.failAll()

@@ -13,12 +13,15 @@ import (
 )
 
 // suspects is the part of a journal (broker_journal.go) that predicts which messages the broker will refuse. A broker such
-// as RabbitMQ refuses a message by ending the link, which interrupts all clients that share the link.
+// as RabbitMQ refuses a message by ending the link, which interrupts all clients that share the link. The journal of an
+// outgoing link (Sender) records the messages in flight, so that they can be resent on a new link.
 //
-// A message is suspect if it has a trait, its incoming link or its shape, in common with a refused message, and the broker
-// has taken no message with that trait since. Suspect messages are deferred, so that other messages overtake them. Each then
-// gets a trial, in which it is sent as the only message in flight. Trials are spaced out so that they take a bounded share
-// of the link's time.
+// A message is suspect if it has a trait, its incoming link or its shape (a hash of the features that brokers check), in
+// common with a refused message, and the broker has taken no message with that trait since. Suspect messages are deferred,
+// so that other messages overtake them. Each then gets a trial, in which it is sent as the only message in flight. Trials
+// are spaced out so that they take a bounded share of the link's time. There are two exceptions: an incomplete suspect is
+// sent alone without being deferred, and when too many messages are deferred, trials come sooner or a suspect is rejected
+// without one (maxRefusals).
 //
 // The fields are guarded by the lock of the Sender's connection. Times are clock.Now values, in nanoseconds.
 type suspects struct {

@@ -14,9 +14,9 @@ import (
 //	delivery window  counts deliveries until their outcome; starts at Budgets.Capacity, and is the link's "capacity"
 //
 // Each is a buffers.Window, which grows with the amount that is passed on per round trip. Growth beyond a prepaid size is
-// charged to the window pool, a shared memory budget. A window grows only when the sender uses it, because credit that a
-// client has been granted is never taken back. All state is guarded by the lock of the link's connection, and all times are
-// in nanoseconds.
+// charged to the window pool, a shared memory budget. A window grows only when the sender uses it, because the router does
+// not reduce credit that it has granted to a client, and can only ask the client to drain it. The state of both windows is
+// guarded by the lock of the link's connection, and all times are in nanoseconds.
 
 const (
 	// batchTime is the shortest round trip for which the capacity is sized. Even a local sender gains from larger batches,

@@ -16,7 +16,8 @@ import (
 // the state is atomic or guarded by hopGrowth.mu. All times are in nanoseconds.
 
 // batchBytes is how many bytes may be without an outcome at a next hop before any growth, for a multicast address and for
-// unsettled messages on an uplink. It leaves room for receivers that settle in batches.
+// unsettled messages on an uplink (an edge router's connection to its interior router). It leaves room for receivers that
+// settle in batches.
 const batchBytes = 8 << 20
 
 // hopGrowth widens the limits of an outlet whose next hop grants no credit per address. That applies to multicast, to

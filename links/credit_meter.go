@@ -12,13 +12,16 @@ import (
 )
 
 // This file grants the credit of a metered link. An ordinary incoming link (Receiver) gets credit up to its capacity. A
-// metered link, which comes from the other end of an edge connection or from a broker, gets credit according to the demand
-// of the receivers of its address. Messages for which there is no demand then stay at the peer, where other consumers can
-// take them.
+// metered link gets credit according to the demand of the receivers of its address. Messages for which there is no demand
+// then stay at the peer, where other consumers can take them. An address may meter a link from a broker, or from the other
+// end of an edge connection (between an edge router and its interior router).
 //
 // Whenever its credit may have to change, the link describes its state in an Offer, and the address's Meter answers with a
-// Window. grantMetered applies the Window within the link's own limits for bytes and unsettled deliveries. All state here
+// Window. grantMetered applies the Window within the link's own limits for bytes and unsettled deliveries. The type metered
 // is guarded by the lock of the link's connection.
+//
+// A peer with MeshCredit is a sluice router that describes its waiting messages in a Report in its flow frames, and normally
+// keeps the messages that it sends so that they can be given back.
 
 // A Meter derives the credit of an incoming link from the demand of the receivers of its address.
 type Meter interface {

@@ -16,7 +16,8 @@ import (
 //   - In a wide fan-out of a single message, each copy is charged to the sender's connection separately, and a listed copy
 //     is normally removed from the list and recycled as soon as it ends.
 //
-// Delivery.copies is guarded by Delivery.mu, with the one exception that newShareCopy explains.
+// Delivery.copies is guarded by Delivery.mu, except in newShareCopy, which explains why, and in recycleCopies, which runs
+// when no other reference to the delivery is left.
 
 // A copyStock holds the unused copies of one narrow fan-out, so that the delivery accesses a sync.Pool once instead of once
 // for each copy. While it belongs to a delivery, it is guarded by the lock of the delivery's address.

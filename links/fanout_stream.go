@@ -7,14 +7,16 @@ import (
 	"sluice/amqp/transport"
 )
 
-// This file fans out a streamed message: a message that is forwarded before it is complete, or a very large one. Other
-// messages get a Copy (an outgoing delivery) only when a destination is ready for it (fanout.go). A streamed message gets
-// all its copies at once, because each copy must be charged for new bytes as they arrive, and must be able to pause the
-// incoming link.
+// This file fans out a streamed message at a multicast address. A streamed message is one that is forwarded before it is
+// complete, or a very large one. Like any message with several destinations, it is forked into shares, one reference to the
+// Delivery for each destination. A message that is not streamed gets a Copy (an outgoing delivery) only when a destination
+// is ready for it (fanout.go). A streamed message gets all its copies at once, because each copy must be charged for new
+// bytes as they arrive, and must be able to pause the incoming link.
 //
 // An outgoing link does not limit how many such copies wait for it. The address therefore counts the message towards its own
-// watermarks, from RoutedDestination.CountStream until Address.Spread. Spread is called once, when every copy has been
-// written or dropped and the copies on stream links to next hops have their outcomes.
+// watermarks (the limits at which it withholds credit from senders), from RoutedDestination.CountStream until
+// Address.Spread. If the counting has begun, Spread is called once, when every copy has been written or dropped and the
+// copies on stream links (separate links for streamed messages) to next hops have their outcomes.
 //
 // In this file, by is the connection whose lock the caller holds; it may be nil.
 

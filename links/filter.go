@@ -10,12 +10,13 @@ import (
 )
 
 // Package forward evaluates the filters (selectors) of receivers. This file provides the support that it needs from links,
-// which is mainly the exchange of filter summaries on edge connections.
+// which is mainly the exchange of filter summaries on edge connections (between an edge router and its interior router).
 //
 // A summary is an encoded description of the messages that the receivers of an address want. The router at the receiving end
 // of a link sends it in the properties of a flow frame, so that the router at the sending end can leave out unwanted
-// messages. This package treats a summary as opaque bytes. A peer with FilterParts gets incremental updates, each of which
-// fits into one frame; other peers get the whole summary each time.
+// messages. This package treats a summary as opaque bytes. Only routers that have offered support for filters take part
+// (TakesSummary). A router that also supports incremental updates (Peer.FilterParts) gets updates, each of which fits into
+// one frame; the others get the whole summary each time.
 //
 // Summaries are encoded and decoded under the lock of the link's connection. A parameter named by is the connection whose
 // lock the caller holds; it may be nil.
@@ -28,8 +29,8 @@ type Audience struct{ Outlets []*Outlet }
 func (d *Delivery) Format() uint32 { return d.format }
 
 // awaitsProperties reports whether more of an incomplete message has to arrive before filters can be evaluated on its
-// properties. Every incomplete message waits for this before it is forwarded, because its address, and thus whether there
-// are filters, is not known yet. The wait ends at maxEnvelope bytes.
+// properties. Every incomplete message of the standard message-format waits for this before it is forwarded, because its
+// address, and thus whether there are filters, is not known yet. The wait ends at maxEnvelope bytes.
 func (d *Delivery) awaitsProperties() bool {
 	size := d.Size()
 	if d.format != 0 || size >= maxEnvelope {
@@ -63,7 +64,8 @@ const (
 	smallSummary    = 8 << 10 // each link may use this much even if the connection's limit is reached
 )
 
-// A Summarizer is a Forwarder that knows which of the messages on an incoming link of an edge connection are wanted.
+// A Summarizer is a Forwarder (the recipient of a link's messages, usually its address) that knows which of the messages on
+// an incoming link of an edge connection are wanted.
 type Summarizer interface {
 	// SummaryFor returns the encoded summary for r. It returns nil if all messages are wanted, or if the summary does not
 	// fit into maxBytes.

@@ -7,11 +7,14 @@ import (
 )
 
 // This file applies events to the state machines of outgoing deliveries (Copy and controlCopy, with the table in
-// copy_states.go) and incoming deliveries (Delivery and controlDelivery, with the table in delivery_states.go).
+// copy_states.go) and incoming deliveries (Delivery and controlDelivery, with the table in delivery_states.go). The types
+// controlCopy and controlDelivery are for the links of the router's control plane. Not every change of state is an event:
+// initial states, and a few changes to deliveries that are derived from others, are assigned directly.
 //
 // An event that the table forbids is a bug in the router. It leaves the state unchanged, and closes the connection with an
 // internal error. The methods step and allows report whether the event is allowed. If it is not, the caller must stop
-// without releasing anything. They take no lock to change the state, so the caller must hold the lock that guards it.
+// without releasing anything; only controlCopy.end goes on, and fails its message. The methods take no lock to change the
+// state, so the caller must hold the lock that guards it.
 
 // forbid reports a forbidden event as an internal error, which closes c. It always returns false.
 func forbid(c *transport.Conn, event, state fmt.Stringer) bool {

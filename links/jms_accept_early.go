@@ -4,7 +4,8 @@ import "sluice/amqp/messaging"
 
 // A JMS subscriber settles a message only when its application takes it, while a publisher of persistent messages waits for
 // each outcome. So that the publisher does not wait for the subscriber's application, the router sends it accepted as soon
-// as the message has been sent, as it does for a link that sends settled. The outgoing transfer stays unsettled, so that
+// as the message has been sent, as it does for a link that sends settled. It does so only for a subscriber that is neither
+// durable nor shared, and for at most maxAcceptedEarly unsettled messages. The outgoing transfer stays unsettled, so that
 // the subscription can count the messages that the subscriber leaves unprocessed. The same applies to the consumer of a
 // temporary destination.
 

@@ -14,9 +14,9 @@ import (
 	"sluice/links/internal/settle"
 )
 
-// This file tracks one retry round of a message at a shared subscription or work queue: which workers (receivers) have
-// refused the message, and how long it has waited for the others. job_attempts.go decides when a round ends, and what
-// follows.
+// This file tracks one retry round of a message at a shared subscription or work queue, both of which offer a failed message
+// to their other receivers. It records which workers (receivers) have refused (released or modified) the message, and how
+// long it has waited for the others. job_attempts.go decides when a round ends, and what follows.
 //
 // A worker is represented by the egress queue (Outlet) that leads to it, which may also lead to a router with several
 // workers. A sweep is the address's periodic check, once a second. A round has no lock, and only the current owner of its
@@ -52,7 +52,8 @@ type round struct {
 	ended     bool
 }
 
-// add records a refusal that has come from o, after an attempt that lasted for took.
+// add records a refusal that has come from o, after an attempt that lasted for took. A router reports settle.SomeWorkers if
+// only some of its workers were offered the message, and the others then count as missed.
 func (r *round) add(o *Outlet, refusal *settle.Refusal, took time.Duration) {
 	if r.refusers == nil {
 		r.refusers, r.began = make(map[*Outlet]bool), clock.Now()

@@ -17,14 +17,14 @@ import (
 // A router must read everything that another router sends, because that includes the outcomes that free its memory. It
 // therefore announces memory limits in its flow frames (memory_offer.go), and the sending router applies them when it binds
 // messages to an egress queue (Outlet). Messages beyond the limits wait at their address, which in turn withholds credit
-// from their senders. An outlet with no messages in flight may always take one message, so routers never wait for each
-// other.
+// from their senders. The limits always let an outlet with no messages in flight take one message, so they cannot make
+// routers wait for each other in a cycle.
 //
 // Messages in transit, which this router only relays between two others, do not wait for these limits. Instead, the limits
 // are passed on to the router that they come from.
 //
-// An allowance is shared by all outlets that use the connection, and is atomic. Outlet.outcomes and Outlet.weight are
-// guarded by the lock of the address.
+// An allowance holds the limits that one neighbour has announced. It is shared by all outlets that use the connection, and
+// is atomic. Outlet.outcomes and Outlet.weight are guarded by the lock of the address.
 
 // propMemory is the flow property that carries the memoryLimits. Its value is a binary that holds an encoded list of two
 // ulongs.
@@ -43,7 +43,7 @@ type memoryLimits struct {
 type allowance struct {
 	queue, address atomic.Int64 // the limits, as in memoryLimits
 	queued         atomic.Int64 // bytes that count towards queue
-	feeders        feeders      // the offers to other neighbours whose messages are relayed to this neighbour
+	feeders        feeders      // the offers (this router's limits) to neighbours whose messages are relayed to this one
 }
 
 const (

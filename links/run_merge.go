@@ -14,9 +14,9 @@ import (
 // resolved. An anonymous link interleaves messages for many addresses, so few of them can join a batch as they arrive.
 //
 // Unlike a batch that forms on arrival, a merged batch may have gaps in its delivery-ids, and its messages may have
-// different topics. It records both in pooled arrays, which it takes only when the ids or topics require it. The
-// delivery-ids of a batch always ascend. Merging happens under the lock of the sender's connection, before any address has
-// seen the messages.
+// different topics (the addresses to which they were published, before they were redirected to a subscription). It records
+// both in pooled arrays, which it takes only when the ids or topics require it. The delivery-ids of a batch always ascend.
+// Merging happens under the lock of the sender's connection, before any address has seen the messages.
 
 // idOffsets holds, for each message of a batch, its delivery-id minus that of the first message. The offsets ascend.
 type idOffsets [longestRun]uint16

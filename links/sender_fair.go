@@ -8,8 +8,9 @@ import (
 )
 
 // This file orders the send queue of an outgoing link (Sender). A link to another router may carry messages of many
-// addresses and priorities. While its connection is throttled, the transport calls NextPriority before each write, which
-// sorts the queue by priority and then by start-time fair queueing, so that addresses get equal shares of the bytes.
+// addresses and priorities. While its connection is throttled, because the network is the bottleneck, the transport calls
+// NextPriority before each write, which sorts the queue by priority and then by start-time fair queueing, so that addresses
+// get equal shares of the bytes.
 //
 // Messages of one address and priority keep their order. No priority starves, because the oldest message gets a turn after
 // maxPassed messages have overtaken lower priorities. The sorted queue, Sender.taken, and the fairQueue are guarded by the

@@ -13,8 +13,9 @@ import (
 // receiver for all other senders. When other messages are waiting, the address periodically calls AbortIfStalled to reject
 // such a message.
 //
-// The methods of Upload and Receiver are called under the lock of the incoming link's connection, and the methods of Sender
-// under the lock of the outgoing link's connection. Times are clock.Now values, and timeouts are in nanoseconds.
+// The methods of Upload and Receiver in this file are called under the lock of the incoming link's connection, and the
+// methods of Sender under the lock of the outgoing link's connection. Times are clock.Now values, and timeouts are in
+// nanoseconds.
 
 // minProgress is the number of bytes by which a message has to grow before that counts as progress.
 const minProgress = 4 << 10
@@ -94,7 +95,8 @@ func (u Upload) StallTimeout(ofAddress int64) int64 {
 func (u Upload) AbortIfStalled(now, timeout int64) (aborted bool) {
 	switch r := u.From; {
 	case !u.Active():
-	// An ordered stream may be waiting for receivers that only its root, the router where it first forked, knows about.
+	// An ordered stream (an incomplete message with several destinations) may be waiting for receivers that only its root,
+	// the first router where it has several, knows about.
 	case r.current.ordered != nil && !r.current.ordered.Root():
 	case r.paused() || r.Held() && r.Session().Full():
 		r.current.progressed(now)

@@ -10,12 +10,14 @@ import (
 
 // This file manages the stream links of a Way (one connection to a neighbouring router). Small messages share a link between
 // routers. A streamed message, one that is forwarded before it is complete or is very large, would block that link, so it is
-// sent on a stream link, which has a session of its own.
+// sent on a stream link, which has a session of its own, unless the neighbour accepts no such links.
 //
 // A stream link carries one pipeline at a time: the messages from one incoming link to one address at one priority
 // (stream_pipeline.go). The messages of a pipeline do not wait for each other's outcomes and need no further attach, and one
 // session window covers the path whatever their size. A stalled message blocks only the messages that it would also block on
-// the sender's own link.
+// the sender's own link. Pipelines require a neighbour with Peer.MeshCredit, a sluice router that has offered the capability
+// for credit between routers. With any other neighbour, a stream link carries one message at a time. The code here uses
+// Peer.Sure to recognize a sluice router, whether or not it has that capability.
 //
 // A stream link is in one of four states:
 //
@@ -39,7 +41,7 @@ type streamUse struct {
 	followers int          // small messages that have been bound since the last streamed message
 	aborted   bool         // a message was aborted, so the link is ended instead of reused
 	opening   atomic.Bool  // the first message may still have to wait for the shared link (Sender.behind)
-	shortage
+	shortage               // the state for the case that the stream links run out (stream_link_shortage.go)
 
 	// delaysAbort keeps the link from writing, so that the next router keeps the position of a message that it has returned
 	// (stream_order_placeholder.go). It is guarded by the connection's lock.

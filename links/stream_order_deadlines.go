@@ -8,11 +8,12 @@ import (
 )
 
 // This file ends the waits of an ordered stream (an incomplete message with several destinations; see stream_order.go) that
-// the ordering protocol cannot end by itself:
+// the ordering protocol cannot end by itself. In that protocol, the routers agree on a sequence number for each such
+// message, and the sequencer of each address admits the messages in that order, so that they cannot deadlock. The waits are:
 //
 //   - A neighbouring router does not answer. Expire cuts it off, or aborts the message.
 //   - A part of the stream (the message at one address) is outside the agreed order, and may be in a deadlock with another
-//     stream. Expire aborts the message after the stall timeout.
+//     stream. Expire aborts the message after the stall timeout, the time for which its address lets it make no progress.
 //   - A part waits for a worker (a receiver of an address that chooses one receiver) at one router, while a worker elsewhere
 //     is free. The address detects that with Stranded, and fetches the part back with Recall.
 //

@@ -18,7 +18,8 @@ import (
 //
 // In this file, by is the connection whose lock the caller holds; it may be nil.
 
-// A streamPart is an ordered stream at one address. Its delivery d is the message itself or one of its branches.
+// A streamPart is an ordered stream at one address. Its delivery d is the message itself or one of its branches (its
+// deliveries at other addresses).
 type streamPart struct {
 	*orderedStream
 	d *Delivery

@@ -10,8 +10,11 @@ import (
 
 // This file sends and receives the signals with which routers agree on the order of streamed messages (package totalorder
 // and stream_order.go). A signal travels as a property of a flow frame on the link that carries the message, and only
-// between peers with Peer.Turns. Upward signals go from an incoming link to the previous router, and downward signals from
-// an outgoing link to the next router.
+// between routers that have offered the capability for it (Peer.Turns). Upward signals go from an incoming link to the
+// previous router, and downward signals from an outgoing link to the next router.
+//
+// An ordered stream is an incomplete message with several destinations, for which the routers agree on a sequence number so
+// that it cannot deadlock with another. A recall is the signal that asks the next router to give such a message back.
 //
 // A link has at most one unsent signal, which any newer signal except a recall replaces. The state of an ordered stream is
 // guarded by the lock of its incoming link's connection, so signals of outgoing links are posted to and from that

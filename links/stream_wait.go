@@ -10,8 +10,9 @@ import (
 // parts at several addresses, each with its own obstacle, and the most significant obstacle is reported. The code only reads
 // state, and has no effect on forwarding.
 //
-// It runs under the lock of the link's connection. It briefly takes the locks of deliveries, addresses and next-hop
-// connections (Way), but never the lock of another transport connection, so its view of outgoing links is approximate.
+// It runs under the lock of the link's connection. It briefly takes the locks of deliveries, addresses, byte budgets
+// (account) and next-hop connections (Way), but never the lock of another transport connection, so its view of outgoing
+// links is approximate.
 
 // A StreamWait describes why the incomplete message on a link is waiting. The zero value means that there is no such
 // message.

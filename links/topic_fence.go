@@ -15,7 +15,8 @@ import (
 // For fenceTime after a subscription, the connection therefore has a fence: a new message waits unprocessed in its link's
 // backlog until the routers that it goes to have confirmed the subscription. No confirmation is requested before the client
 // sends, and then only for the addresses that it sends to. If the link ends in the meantime, its messages go on waiting in a
-// detachedLink.
+// detachedLink, as far as memory allows. Messages that a transaction holds until its commit do not enter the backlog, and so
+// do not wait here.
 //
 // All state in this file is guarded by the lock of the client's connection.
 

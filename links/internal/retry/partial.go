@@ -7,7 +7,7 @@ import (
 
 // A round offers a job (a message at a work queue) to each worker (receiver) once, but it does not wait indefinitely for
 // workers that are busy. This file combines such partial rounds, so that together they count as one failed round once every
-// worker has refused the job in at least one of them. The types are not safe for concurrent use.
+// worker has refused (released or modified) the job in at least one of them. The types are not safe for concurrent use.
 
 // maxMissed bounds the number of names and releasers that are stored with a job. If more workers were missed, the names
 // that sort first stand for all of them.

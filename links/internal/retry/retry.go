@@ -2,6 +2,10 @@ package retry
 
 import "time"
 
+// This file decides whether a failed message is tried again at once, pauses, or is given up. The receivers of its address
+// are called workers, and a worker refuses a message by releasing or modifying it. A job is a message at a work queue, an
+// address whose messages wait for a worker and are retried when they fail.
+
 // The limits for the counts in a History. Decide and usedUp show which of them apply to a message.
 const (
 	maxCrashes    = 10

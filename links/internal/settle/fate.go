@@ -5,8 +5,8 @@ import "sluice/amqp/messaging"
 // This file classifies the end of a message for the balance of its address, the statistics that count how each message has
 // ended.
 
-// A Fate is how a message, or one copy of it, has ended. The values are ordered by the precedence of outcomes in a fan-out,
-// where the sender gets the greatest.
+// A Fate is how a message, or one copy of it, has ended. The values are ordered by the precedence of outcomes in a fan-out
+// (a message with several destinations), where the sender gets the greatest.
 type Fate uint8
 
 // The fates. Fates is their number.

@@ -98,8 +98,9 @@ func asksForRedelivery(outcome messaging.DeliveryState) bool {
 	return err == nil && !f.UndeliverableHere && f.MessageAnnotations == nil
 }
 
-// WrapLost returns an outcome which reports that a shared subscription has lost a streamed message. It embeds the outcome
-// that the message has apart from that loss. It is sent only to edge routers that understand KeyLost.
+// WrapLost returns an outcome which reports that a shared subscription has lost a streamed message (one that is forwarded
+// before it is complete, or is very large). It embeds the outcome that the message has apart from that loss. It is sent only
+// to edge routers that understand KeyLost.
 func WrapLost(outcome messaging.DeliveryState) messaging.DeliveryState {
 	return withEntry(Failed, KeyLost, encoding.AppendBinary(nil, messaging.AppendDeliveryState(nil, outcome)))
 }

@@ -5,10 +5,11 @@ import (
 	"sluice/amqp/messaging"
 )
 
-// The receivers of a shared subscription or work queue are called workers. A worker refuses a message by releasing it, or
-// by modifying it without undeliverable-here, and the message is then offered to other workers. This file encodes and
-// decodes the annotations with which a router reports refusals to the previous router: which workers have refused the
-// message, and how many attempts it has had.
+// The receivers of a shared subscription (a subscription to a topic whose receivers compete) or of a work queue (an address
+// that retries failed messages) are called workers. A worker refuses a message by releasing it, or by modifying it without
+// undeliverable-here, and the message is then offered to other workers. This file encodes and decodes the annotations with
+// which a router reports refusals to the previous router: which workers have refused the message, and how many attempts it
+// has had.
 
 // A History counts the failed attempts of a message. It travels in the outcome, back to the router where the message
 // entered the network.

@@ -5,9 +5,9 @@ import "sluice/amqp/messaging"
 // This file decides whether a message is sent again after its receiver has sent a delivery state (OnDisposition), or after
 // its outgoing link has ended (OnLinkEnd). That is possible only if the address has kept the message's bytes.
 //
-// A worker is a receiver of a shared subscription or work queue, and a job is a message at a work queue. A worker refuses a
-// message by releasing it, or by modifying it without undeliverable-here. The next router returns a message to have it sent
-// elsewhere.
+// A worker is a receiver of a shared subscription (a subscription to a topic whose receivers compete) or of a work queue (an
+// address that retries failed messages), and a job is a message at a work queue. A worker refuses a message by releasing it,
+// or by modifying it without undeliverable-here. The next router returns a message to have it sent elsewhere.
 
 // Keep says why an address has kept the bytes of a message after sending it. The order of the values matters: each value
 // from KeepForLoss on may allow a retry after a receiver has had the message.

@@ -9,13 +9,15 @@ import (
 
 // This file decides how the final end of a message is reported and counted: whether the sender gets the outcome, whether a
 // subscription has missed the message, and whether it counts as lost. In general, a message counts as lost only if its
-// sender will not notice the failure, and only at one router.
+// sender will not notice the failure, and only at one router. A fan-out is a message with several destinations, each of
+// which gets one part or copy.
 
 // A Sender classifies the sender of a message by how it acts on the outcome.
 //
-// A pre-settled message travels unsettled between sluice routers. The router that received it pre-settled gets its outcome,
-// and is the only router that counts it as lost. The exceptions are an expired message, and a multicast copy for a slow
-// receiver or a lost router. These count at the router that drops them.
+// A pre-settled message normally travels unsettled between sluice routers, although the link of one address on an edge
+// connection may carry it settled. The router that first received it pre-settled gets its outcome, and is the only router
+// that counts it as lost. The exceptions are an expired message, and a multicast copy for a slow receiver or a lost router.
+// These count at the router that drops them.
 type Sender uint8
 
 const (

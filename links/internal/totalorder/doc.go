@@ -35,7 +35,7 @@
 //   - A numbered stream that no worker has begun for two sweeps (the periodic checks of an address) is recalled when a
 //     worker elsewhere has credit. It keeps its number, and a placeholder keeps its old position: the router that has
 //     recalled it delays the abort of the returned transfer, and later streams wait at the old sequencer until that abort.
-//     The stream therefore always has a worker to come back to.
+//     The stream therefore has a worker to come back to, unless the last worker there leaves (see below).
 //   - A recalled stream enters the sequencer of its new router. If that sequencer bids no higher than the stream's number,
 //     the stream is in order again and gives up its old position. Otherwise it goes only to a worker that has no other
 //     stream, and may be recalled again.

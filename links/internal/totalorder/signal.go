@@ -2,6 +2,11 @@ package totalorder
 
 import "sluice/amqp/encoding"
 
+// This file defines and encodes the signals with which routers agree on a sequence number for a stream, so that streams
+// cannot deadlock. A stream is a message with several destinations that is forwarded while it is still arriving. Its root is
+// the first router at which it has several destinations, and a worker is a receiver of an address that delivers each message
+// to only one receiver.
+
 // A Verb says what a Signal means. The values are those on the wire.
 type Verb uint32
 
@@ -15,7 +20,8 @@ const (
 	Recall
 )
 
-// MaxNumber is the highest valid sequence number. It keeps a peer from making the counter of a Turnstile overflow.
+// MaxNumber is the highest valid sequence number. It keeps a peer from making the counter of a Turnstile (a sequencer)
+// overflow.
 const MaxNumber = 1 << 62
 
 // A Signal is a protocol message about one stream (a streamed message with several destinations). It is sent between

@@ -3,9 +3,14 @@ package totalorder
 import "slices"
 
 // This file is the state machine that one router runs for one stream (a streamed message with several destinations). The
-// routers of a stream form a tree. In each of the two rounds, a router waits for the signals of all its next routers,
-// combines them with its own state, and sends one signal up: HERE in the first round, and BID in the second. The root
-// answers with ASK and GO, which are passed down the tree. The package comment explains why.
+// routers agree on a sequence number for the stream, and the sequencer of each address admits streams in that order, so that
+// they cannot deadlock.
+//
+// The routers of a stream form a tree, whose root is the first router at which it has several destinations. In each of the
+// two rounds, a router waits for the signals of all its next routers, combines them with its own state, and sends one signal
+// up: HERE (the stream has entered its sequencers) in the first round, and BID (the highest proposed number) in the second.
+// The root answers with ASK (request for proposals) and GO (the final number), which are passed down the tree. The package
+// comment explains why.
 //
 // The state only moves forward, and the number never changes once it is final. A Stream is not safe for concurrent use.
 

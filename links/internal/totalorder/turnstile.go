@@ -6,8 +6,9 @@ import "slices"
 // address's receivers in the order of their sequence numbers, with the stream id as the tie-breaker.
 //
 // A stream calls Enter, Bid and Commit, waits until its ticket is Due, and then calls Use and finally Leave. The final
-// number is normally the highest bid of all the stream's sequencers, so a number can only rise between Bid and Commit. A
-// ticket is therefore due only if its number is final and no other blocking ticket, final or not, comes before it.
+// number is normally the highest bid of all the stream's sequencers, so a number can rise between Bid and Commit. A ticket
+// is therefore due only if its number is final and no other blocking ticket, final or not, comes before it. A stream that
+// enters late, after the bids have been collected, may get a final number below its bid, and is then out of order.
 //
 // The zero value is an empty sequencer. It is not safe for concurrent use.
 type Turnstile[T any] struct {

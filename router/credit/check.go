@@ -2,9 +2,10 @@ package credit
 
 import "fmt"
 
-// To keep events cheap, Demand and Supply maintain their sums and indexes incrementally. Debug builds (buffers.Poisoned)
-// compare them with a full recount, using the functions in this file, under the lock of the address. A ledger is the credit
-// account between this router and one peer router for one address.
+// A Demand asks other routers for credit for an address, and a Supply grants them credit. To keep events cheap, both
+// maintain their sums and indexes incrementally. Debug builds (buffers.Poisoned) compare them with a full recount, using the
+// functions in this file, under the lock of the address. A ledger is the credit account between this router and one peer
+// router for one address.
 
 // check panics if a ledger with messages in flight is missing from r.loaded, or if a dormant ledger, which events skip, has
 // work to do or is filed under an outdated cost.

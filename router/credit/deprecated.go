@@ -1,7 +1,7 @@
 package credit
 
 // These methods remain for compatibility with released versions. The router keeps the state of a burst (messages that are
-// sent without credit) in a Burst, which needs no ledger.
+// sent without credit) in a Burst, which needs no ledger (LedgerThere, the credit account with another router).
 
 // AllowsBurst reports whether one more message may be sent without credit. The argument is the number of bytes that would
 // then be in flight to the router.

@@ -1,7 +1,8 @@
 package credit
 
-// When the paths through the network change, credit records may have been lost on an old path. The functions in this file
-// repeat the unanswered records without waiting for their backoff. The caller holds the lock of the address.
+// Routers exchange credit records for an address: its Demand asks for credit, and its Supply grants and recalls it. When the
+// paths through the network change, such records may have been lost on an old path. The functions in this file repeat the
+// unanswered records without waiting for their backoff. The caller holds the lock of the address.
 
 // restart makes a running retransmission timer due now, and resets its backoff.
 func (r *repeat) restart(now int64, to *Router) {

@@ -6,15 +6,16 @@ import (
 	"sluice/router/internal/base/indexed"
 )
 
-// A roster holds the ledgers of a Demand: one credit account for each peer router that has receivers for the address. There
-// may be very many, of which only a few are asked for credit at a time. To keep events cheap, each ledger is in one of two
-// states:
+// A roster holds the ledgers of a Demand, the part of an address that asks other routers for credit. A ledger is the credit
+// account with one peer router that has receivers for the address. There may be very many, of which only a few are asked for
+// credit at a time. To keep events cheap, each ledger is in one of two states:
 //
 //   - An engaged ledger is examined at every event. The number of these follows the number of routers that are asked.
 //   - A dormant ledger has no credit, no record to send and no answer to wait for. It is only indexed, by router and by
 //     cost.
 //
-// Code must call engage before it changes a ledger that may be dormant. A roster is guarded by the lock of the address.
+// Code must call engage before it changes the credit or the cost of a ledger that may be dormant, or gives it work to do. A
+// roster is guarded by the lock of the address.
 type roster struct {
 	engaged []*LedgerThere            // in the order in which they became engaged
 	dormant *dormantLedgers           // nil until more than fewLedgers have been engaged
@@ -62,7 +63,7 @@ func (r *roster) find(to *Router) *LedgerThere {
 	return nil
 }
 
-// engage makes a dormant ledger engaged. It must precede every change of a ledger that may be dormant.
+// engage makes a dormant ledger engaged. It does nothing if the ledger is not dormant.
 func (g *LedgerThere) engage() {
 	if g.dormantAt == 0 {
 		return

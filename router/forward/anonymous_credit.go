@@ -12,7 +12,7 @@ import (
 // addresses. The exception is a link that attaches while earlier links of the same user have left too many undelivered
 // messages behind (package leftover). Such a link is limited until these messages have drained: it gets little credit, and
 // gets more only while its messages are being delivered. It can therefore still reach healthy addresses, but adds little to
-// a blocked address. Once its credit gate (links.Gate) has been open, a link is never limited again.
+// a blocked address. The decision is called the link's credit gate (links.Gate). Once that has been open, it stays open.
 
 // anonymousCredit is the state of that limit for one link. It is guarded by the lock of the link's connection.
 type anonymousCredit struct {

@@ -7,9 +7,10 @@ import (
 	"sluice/links"
 )
 
-// A broker is the extra state of a source (a metered incoming link, credit_source.go) that is an auto-link from a broker.
-// Releasing a message has a cost there: RabbitMQ drops it after 20 attempts. So a broker's queue gets only the credit that
-// receivers have given, here or at other routers, and no prefetch.
+// A broker is the extra state of a source that is an auto-link from a broker. A source is an incoming link whose credit
+// follows that of the address's destinations (credit_source.go). Releasing a message has a cost at a broker: RabbitMQ drops
+// it after 20 attempts. So a broker's queue gets only the credit that receivers have given, here or at other routers, and no
+// prefetch. The exception is a link whose messages go on to other addresses, whose credit is unknown (source.update).
 //
 // A broker does not report its backlog. It is assumed to have a backlog unless it has left credit unused for a while. The
 // link keeps such credit until a receiver leaves or drains, so that an idle queue costs nothing.
@@ -75,7 +76,7 @@ func (c *remoteCredit) fromBrokers() bool {
 }
 
 // multicastDemand returns how many more messages the destination with the most spare credit can take, beyond those that are
-// queued for it. It returns 0 unless the address's credit gate is open.
+// queued for it. It returns 0 unless the address's credit gate is open, that is, unless its senders may get credit.
 func (c *remoteCredit) multicastDemand() (n int) {
 	if c.host.Gate() == links.GateOpen {
 		for _, dest := range c.dests.list {

@@ -10,8 +10,10 @@ import (
 // have to visit every peer (credit_source_sums.go, credit_edge_queues.go, credit_watchlist.go). Debug builds
 // (buffers.Poisoned) compare them with a full recount, using the functions in this file, under the lock of the address.
 //
-// A source is a metered incoming link, and a proxy is an outgoing link on which the address reports its backlog. A peer is
-// touched if it is marked for a visit at the next unlock.
+// A peer is an edge connection or a broker. Its source is an incoming link whose credit follows that of the address's
+// destinations, and the request of a source is an empty queue that competes for credit on behalf of the peer's messages. A
+// proxy is an outgoing link on which the address reports its backlog. A peer is touched if it is marked for a visit at the
+// next unlock.
 
 // check panics if the sums or subsets of the sources are wrong, or if a peer that needs a visit is not touched.
 func (m *edgeCredit) check(b *backlog, now int64) {

@@ -2,10 +2,11 @@ package forward
 
 import "sluice/router/internal/base/indexed"
 
-// A source is a metered incoming link (credit_source.go), and an address may have thousands. This file keeps totals and
-// subsets of the active sources, so that an event does not have to visit them all. The totals always equal the sum of
-// source.counted, provided that noteChanged or recount follows each change of a source. A source is Stored if its messages
-// are at a broker. Everything here is guarded by the lock of the address.
+// A source is an incoming link, from an edge connection or a broker, whose credit follows that of the address's destinations
+// (credit_source.go). It is active while that credit is its limit, or while it requests or has reserved some. An address may
+// have thousands. This file keeps totals and subsets of the active sources, so that an event does not have to visit them
+// all. The totals equal the sum of source.count, provided that noteChanged or recount follows each change of a field that
+// count reads. A source is Stored if its messages are at a broker. Everything here is guarded by the lock of the address.
 
 // sourceSums are the totals of the active sources of an address.
 type sourceSums struct {
@@ -64,7 +65,7 @@ func (s *source) recount() {
 	}
 }
 
-// noteChanged must follow each change of a source. It updates the totals and the subsets, marks the source's queues for
+// noteChanged is called after a change of a source. It updates the totals and the subsets, marks the source's queues for
 // ranking, and marks its peer for a visit when the address is unlocked.
 func (s *source) noteChanged() {
 	s.recount()

@@ -8,9 +8,9 @@ import (
 	"sluice/router/internal/base/indexed"
 )
 
-// A watchlist finds the peers (edge connections and brokers) of an address that an event affects, without scanning them
-// all. A peer may have a source, which is a metered incoming link that must be woken when its window grows, and a proxy,
-// which is an outgoing link that must report when the backlog changes.
+// A watchlist finds the peers (edge connections and brokers) of an address that an event affects, without scanning them all.
+// A peer may have a source, which is an incoming link that must be woken when its window (the credit that it should have,
+// given that of the destinations) grows, and a proxy, which is an outgoing link that must report when the backlog changes.
 //
 // Whether a peer needs attention depends on its own state, and on a few levels that all peers have in common, such as the
 // free credit of the receivers. A change of its own state touches the peer, that is, marks it for a visit. For each level

@@ -7,9 +7,10 @@ import (
 
 // A defaultRoute keeps the messages of one anonymous link at an edge router in order. A message can reach the interior
 // router in two ways: over the link of its address, if the address has one, or by the default route, which is the anonymous
-// link of the uplink. An address may get its own link at any time, and its messages must then stay on the default route
-// while earlier ones are still in flight there. So a defaultRoute remembers the addresses that have recently used it. It
-// may remember an address for longer than necessary, which only keeps its messages on the default route for longer.
+// link of the uplink (the connection to the interior router). An address may get its own link at any time, and its messages
+// must then stay on the default route while earlier ones are still in flight there. So a defaultRoute remembers the
+// addresses that have recently used it. It may remember an address for longer than necessary, which only keeps its messages
+// on the default route for longer.
 //
 // It is guarded by the lock of the incoming link's connection.
 type defaultRoute struct {

@@ -9,17 +9,19 @@ import (
 )
 
 // An edge router learns whether an address has remote receivers one round trip after the address's first sender has
-// attached. This wait is called discovery, and clients get no credit during it. Otherwise their first messages would miss
-// remote multicast receivers, go to a fallback address, or be dropped if the local receivers left.
+// attached. This wait is called discovery, and the clients that are attached to the address get no new credit during it.
+// Otherwise their first messages would miss remote multicast receivers, go to a fallback address, or be dropped if the local
+// receivers left.
 //
 // The state is guarded by the lock of the address, except that the deadline, Address.discoverBy, can be read without it.
 
 // discoveryTimeout is the time after which a sweep ends discovery if the interior router has not answered.
 const discoveryTimeout = int64(2 * time.Second)
 
-// discover starts discovery at an edge router, unless the answer is known already. An interior router without mesh credit
-// does not answer if there are no receivers, which makes the wait longer. With such a router, discovery therefore takes
-// place only if messages could miss a receiver without it, or if required is set.
+// discover starts discovery at an edge router, unless the answer is known already. Hooks.Beyond is the next hop to the
+// interior router, and its Ways are the connections to it. An interior router without mesh credit (sluice's credit protocol
+// between routers) does not answer if there are no receivers, which makes the wait longer. With such a router, discovery
+// therefore takes place only if messages could miss a receiver without it, or if required is set.
 func (a lockedAddress) discover(required bool) {
 	beyond := a.hooks.Beyond
 	if beyond == nil || a.senders.discovered || knownName(a.Key) == address.Management {

@@ -1,12 +1,12 @@
 package forward
 
-// An edge router learns of remote receivers only while an address has a sender. Anonymous links and exchanges are not
-// attached to the addresses that they feed, so a local receiver would get all their messages, and remote receivers none. To
-// prevent that, they together count as one indirect sender of an address that has local receivers. The jobs of a work queue
-// count in the same way, because they outlast their senders.
+// An edge router learns of remote receivers only while an address has a sender. Anonymous links and exchanges (addresses
+// that forward messages to others) are not attached to the addresses that they feed, so a local receiver would get all their
+// messages, and remote receivers none. To prevent that, they together count as one indirect sender of an address that has
+// local receivers and is not multicast. The jobs of a work queue count in the same way, because they outlast their senders.
 //
-// Address.indirect is the number of sweeps for which the indirect sender still counts, and is guarded by the lock of the
-// address. The indirect sender is included in senders.public exactly while that number is not 0.
+// Address.indirect is the number of sweeps (one a second) for which the indirect sender still counts, and is guarded by the
+// lock of the address. The indirect sender is included in senders.public exactly while that number is not 0.
 
 // indirectSweeps is the number of sweeps for which the indirect sender counts after its last message has left.
 const indirectSweeps = 30

@@ -44,8 +44,9 @@ func (i *Interest) Discover() {
 	la.activateIfWaiting()
 }
 
-// Await requests a call of changed at the next change of the credit gate (Gate) of the address or its fallback, or at the
-// end of the wait that Discover has started. While an address is full, its call is postponed.
+// Await requests a call of changed at the next change of the credit gate (the state that says whether senders get credit) of
+// the address or its fallback, or at the end of the wait that Discover has started. While an address is full, its call is
+// postponed.
 func (i *Interest) Await() {
 	if i.fallback != nil {
 		i.fallback.Await()

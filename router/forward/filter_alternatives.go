@@ -7,10 +7,11 @@ import (
 	"sluice/router/internal/addressing/summary"
 )
 
-// This file receives the filter summaries of other routers, and indexes them as conditions of the destinations that lead
-// there. A summary lists the filters of all receivers behind a router (filter_summary.go), and arrives in parts that can
-// change separately. It is incomplete if these receivers may want messages that none of its filters match, and the
-// destination then gets every message. That is always correct, because the last router applies each receiver's own filter.
+// This file receives the filter summaries of other routers, and indexes them as the conditions (the records of which
+// messages are wanted) of the destinations that lead there. A summary lists the filters of all receivers behind a router
+// (filter_summary.go), and arrives in parts that can change separately. It is incomplete if these receivers may want
+// messages that none of its filters match, and the destination then gets every message. That is always correct, because the
+// last router applies each receiver's own filter.
 
 // alternatives holds the filter summary of a destination that leads to other routers. A message goes to that destination if
 // any of the filters matches. Except for replica, the fields are guarded by the lock of the address.

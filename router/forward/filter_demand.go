@@ -6,10 +6,11 @@ import (
 	"sluice/router/internal/addressing/summary"
 )
 
-// This file keeps the data from which a router makes its filter summaries (filter_summary.go): the distinct filters in use,
-// with a reference count for each. A summary.Layout divides the filters into parts, so that a change resends only the
-// affected part. There are two kinds of summary. The summary for the mesh covers only the receivers that this router
-// announces. The summary for an edge link covers all destinations, except the one on that link's own edge connection.
+// A filter summary lists the filters of the receivers behind a router, so that other routers need not send it messages that
+// no receiver wants (filter_summary.go). This file keeps the data from which a router makes its summaries: the distinct
+// filters in use, with a reference count for each. A summary.Layout divides the filters into parts, so that a change resends
+// only the affected part. There are two kinds of summary. The summary for the mesh covers only the receivers that this
+// router announces. The summary for an edge link covers all destinations, except the one on that link's own edge connection.
 
 // A filterDemand counts the uses of each distinct filter. It is guarded by the lock of the address if it belongs to a
 // selection, and by Topics.mu if it belongs to a group of subscriptions.

@@ -7,9 +7,9 @@ import (
 )
 
 // An Evaluator runs the filter work of a router that is too costly to be done while a connection is being read. It runs that
-// work in turns, and charges each turn to the connection that owns the filters, so that connections share the CPU time
-// fairly. Work is measured in steps (filter_evaluation.go). An Evaluator is safe for concurrent use, and its zero value is
-// ready.
+// work in turns, and charges each turn to a connection, normally the one that owns the filters, so that connections share
+// the CPU time fairly. Work is measured in steps, which package filter counts. An Evaluator is safe for concurrent use, and
+// its zero value is ready.
 type Evaluator struct{ work fairwork.Scheduler }
 
 // ChargeCompile charges c with the steps that were spent on compiling one of its filters. If a client has thereby used up

@@ -10,7 +10,7 @@ import (
 // This file indexes the destinations of an address by their filters, so that the destinations for a message can be found
 // without trying each in turn (filter_evaluation.go). A destination is either a local receiver, which has at most one
 // filter, or another router, whose filter summary lists the filters of the receivers behind it (filter_alternatives.go). The
-// memory of an indexed filter is charged to the connection of the destination's link.
+// memory of an indexed filter is charged to the connection of the destination's link, if it has a link of its own.
 
 // A selection indexes all destinations of an address by their filters. It exists only while at least one of them has a
 // filter or no-local, and is guarded by the lock of the address.

@@ -9,20 +9,21 @@ import (
 	"sluice/buffers"
 )
 
-// This file keeps costly filters from delaying an address indefinitely. A receiver whose filters keep a filterBacklog
-// (filter_backlog.go) waiting is treated as a slow receiver. When the backlog exceeds the slow-receiver timeout of the
-// address (Treatment.Patience), the filters of the connections that take the most steps (units of filter work) are marked as
-// slow. A slow filter is skipped for messages that have waited for slowFilterDelay, and its receiver or shared subscription
-// misses these messages.
+// This file keeps costly filters from delaying an address indefinitely. Messages whose filters are too costly to evaluate on
+// arrival wait in a filterBacklog (filter_backlog.go), and a receiver whose filters keep them waiting is treated as a slow
+// receiver. When the backlog exceeds the slow-receiver timeout of the address (Treatment.Patience), the filters of the
+// connections that take the most steps (units of filter work) are marked as slow, except at a reply address. A slow filter
+// is skipped for messages that have waited for slowFilterDelay, and its receiver or shared subscription misses these
+// messages.
 //
-// The filter summary of another router only saves traffic. When it is skipped, that router gets all the messages, so a
-// summary can be marked as slow even if the address has no timeout.
+// The filter summary of another router (the list of its receivers' filters) only saves traffic. When it is skipped, that
+// router gets all the messages, so a summary can be marked as slow even if the address has no timeout.
 //
 // The filters of shared subscriptions are marked and skipped in the same way when messages wait to be published
 // (topic_publish_backlog.go).
 //
-// Filters stay slow until they have not been skipped for the length of the timeout. The methods of filterBacklog in this
-// file need the lock of the address held.
+// Filters stay slow until they have not been skipped for the length of the timeout, or until a timeout that they depend on
+// is turned off. The methods of filterBacklog in this file need the lock of the address held.
 
 const (
 	// slowFilterDelay is how long a message must have waited before slow filters are skipped for it, in nanoseconds.

@@ -8,12 +8,14 @@ import (
 
 // A filter summary is the OR of the filters of all receivers behind a router. Other routers apply it before they send, so
 // that unwanted messages stay at their ingress router. Without a summary they send every message, which is always correct,
-// because the last router applies each receiver's own filter.
+// because the last router applies each receiver's own filter. Only a multicast address is summarized in this way. A shared
+// subscription may use its summary to pass on its own filter (topic_shared_filter.go), and other addresses ask for every
+// message.
 //
 // This file produces the summaries of an address, for the mesh and for each incoming link of an edge connection. A
-// summary.Scan collects the filters under the lock of the address, which the exported methods take. When the filters change,
-// the links and the mesh are only notified, and fetch the new summary later. Summaries from other routers are handled in
-// filter_alternatives.go.
+// summary.Scan collects the filters under the lock of the address, which the exported methods take, and those of a topic's
+// subscriptions under their own locks. When the filters change, the links and the mesh are only notified, and fetch the new
+// summary later. Summaries from other routers are handled in filter_alternatives.go.
 
 // maxWholeEdgeSummary limits the encoded size, in bytes, of the summary for an edge link whose peer needs it in one piece.
 const maxWholeEdgeSummary = 8 << 10

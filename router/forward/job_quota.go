@@ -8,8 +8,9 @@ import (
 
 // An address with redelivery keeps the messages that it may have to send again until their receiver has settled them. The
 // bytes that are kept for one receiver have a quota, which follows the free memory (links/job_retained.go). A receiver at
-// its quota gets no more messages, whatever its credit. This file keeps that credit out of the address's total meanwhile,
-// and lists such receivers for diagnostics. Destination.atQuota is guarded by the lock of the address.
+// its quota gets no more messages, whatever its credit. This file keeps that credit out of the address's total of free
+// credit meanwhile, from which other routers are granted theirs, and lists such receivers for diagnostics.
+// Destination.atQuota is guarded by the lock of the address.
 
 // sweepQuotas updates the quota state of all receivers, and offers messages again to those whose quota may have grown with
 // the free memory. It reports whether a state has changed or it has made an offer. The caller then matches the queues.

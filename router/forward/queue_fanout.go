@@ -6,9 +6,9 @@ import (
 	"sluice/links"
 )
 
-// A fanOutLoad does the watermark accounting of a multicast address. There a message waits in the queues of several
-// destinations at once, each of which has a share of it, but the message must count only once. The maps are guarded by the
-// lock of the address.
+// A fanOutLoad counts the queued messages of a multicast address against its watermarks, the limits at which senders get no
+// more credit. At such an address a message waits in the queues of several destinations at once, each of which has a share
+// of it, but the message must count only once. The maps are guarded by the lock of the address.
 type fanOutLoad struct {
 	streams streamLoad
 	shared  map[*links.Delivery]sharedWeight // the queued deliveries that may have entries in several queues

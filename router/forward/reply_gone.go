@@ -9,9 +9,10 @@ import (
 	"sluice/router/internal/addressing/reserved"
 )
 
-// This file recognizes replies to a generated reply address that has ended for good ("gone"). Only the router that created
-// the address can know that. It informs other routers through the outcome of a reply, and when it refuses their requests
-// for credit. A reply that cannot reach that router is released as usual, since the requester may still be waiting.
+// This file recognizes replies to a generated reply address (one that a router has created for a dynamic terminus) that has
+// ended for good ("gone"). Only the router that created the address can know that. It informs other routers through the
+// outcome of a reply, and when it refuses their requests for credit. A reply that cannot reach that router is released as
+// usual, since the requester may still be waiting.
 
 // gone reports whether a is a reply address of this router that has ended for good. It takes the lock of the address.
 func (a *Address) gone() bool {

@@ -11,9 +11,10 @@ import (
 )
 
 // This file holds replies at a temporary queue until its consumer attaches. A JMS requester may create its temporary queue,
-// send the request, and only then create the consumer. While the queue has no consumer, a placeholder consumer stands in,
-// so replies wait at the address. The requester's send returns only after the service has replied, so the router accepts
-// such replies at once, before it has delivered them, within the limits maxReplies and maxReplyBytes.
+// send the request, and only then create the consumer. While the queue has no consumer, a placeholder consumer (a
+// destination without a link or credit) stands in, so replies wait at the address. The requester's send returns only after
+// the service has replied, so the router accepts such replies at once, before it has delivered them, if they are small and
+// it can afford to keep them (acceptEarly).
 //
 // The queue lasts as long as the link that created it, or a consumer, is attached. The methods of lockedAddress need the
 // lock of the address held.
@@ -106,7 +107,7 @@ func (a lockedAddress) closedToReceivers() bool {
 }
 
 // handleCreatorDetached is called when the link that created a temporary destination has detached. It ends the wait for a
-// consumer, and makes the senders check their credit gate again. The caller must not hold the lock of the address.
+// consumer, and makes the senders ask again whether they get credit. The caller must not hold the lock of the address.
 func (a *Address) handleCreatorDetached() {
 	a.endPlaceholderIf(func(la lockedAddress, _ *placeholder) bool { return la.closedToReceivers() })
 	la := a.lock()

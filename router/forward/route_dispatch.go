@@ -9,8 +9,9 @@ import (
 )
 
 // A dispatcher routes one batch of deliveries from an incoming link, when they may go to other addresses than the link's
-// target. It collects the deliveries for each address and then enqueues them together, so that an address receives its
-// messages in their order of arrival, and is locked once for all of them.
+// target. It normally collects the deliveries for each address, in their order of arrival, and then enqueues them together,
+// so that the address need not be locked for each. An anonymous link may instead have them enqueued at once, if the address
+// needs no further resolver (Anonymous.forwardTo).
 //
 // The functions that decide which addresses a message goes to are called resolvers:
 //

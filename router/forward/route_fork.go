@@ -13,7 +13,7 @@ import (
 
 // split yields d itself if whole is set. Otherwise d must be a batched delivery, and split yields its remaining messages as
 // separate deliveries. The caller gives up its reference to d and owns each yielded delivery. It must not end the loop
-// early.
+// early. by is the connection whose lock the caller holds, or nil.
 func split(d *links.Delivery, whole bool, by *transport.Conn) iter.Seq[*links.Delivery] {
 	return func(yield func(*links.Delivery) bool) {
 		if whole {
@@ -39,7 +39,9 @@ const (
 	asItIs forkMode = false
 )
 
-// fork turns the caller's reference to d, or its share of it, into n shares. Every fan-out goes through here.
+// fork turns the caller's reference to d, or its share of it, into n shares. Not every fan-out uses it: a streamed multicast
+// message is forked by links.Delivery.BindAll, and an exchange makes a separate Delivery for each target with
+// links.Delivery.Branch.
 func fork(d *links.Delivery, n int, mode forkMode) {
 	if mode == mayWait && d.Shares() == 0 {
 		d.Compact()

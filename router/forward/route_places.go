@@ -15,9 +15,9 @@ type Places struct {
 	Spreads bool
 }
 
-// PlacesOf returns the Places of an address, given the Address of each of its phases. The name is needed to find the
-// subscriptions when a phase is Topics.Unlinked, which represents all topics without links. PlacesOf locks each address in
-// turn, so the caller must hold no address lock.
+// PlacesOf returns the Places of an address, given the Address of each of its phases (the stages of an address whose
+// messages pass through a broker). The name is needed to find the subscriptions when a phase is Topics.Unlinked, which
+// represents all topics without links. PlacesOf locks each address in turn, so the caller must hold no address lock.
 func PlacesOf(name string, phases []*Address) (p Places) {
 	sides := map[*links.Side]struct{}{}
 	for _, from := range phases {

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// A streamed message (one that is forwarded before it is complete) occupies a worker of a shared subscription for as long as
-// its sender or its slowest receiver takes. That is not the worker's fault, so the subscription's slow-receiver timeout
-// (slow_receivers.go) does not run meanwhile, at whichever router its messages wait.
+// A streamed message (one that is forwarded before it is complete) occupies a worker (a receiver) of a shared subscription
+// for as long as its sender or its slowest receiver takes. That is not the worker's fault, so the subscription's
+// slow-receiver timeout (slow_receivers.go) does not run meanwhile, at whichever router its messages wait.
 //
-// The worker's interior router sees the streamed message, also if the worker is at one of its edge routers. It sends a
-// notice with each credit grant, and at each sweep, to the routers that ask it for credit. Everything here runs under the
-// lock of the subscription's address.
+// The worker's interior router sees the streamed message, also if the worker is at one of its edge routers. If the
+// subscription has a timeout and is not being skipped as too slow, that router sends a notice with each credit grant, and at
+// each sweep, to the routers that ask it for credit. Everything here runs under the lock of the subscription's address.
 
 // busyWorkers records whether a shared subscription has workers that are occupied by a streamed message.
 type busyWorkers struct {

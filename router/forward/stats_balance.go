@@ -6,9 +6,9 @@ import (
 )
 
 // A balance (links.Balance) counts the messages that have entered for an address, and how each of them has ended. The
-// router's links.Ledger keeps the balances by name, so they outlast their addresses. An address acquires its balance with
-// its first message, and releases it when the address is removed. The pointer is changed under the lock of the address, and
-// read without it.
+// router's links.Ledger keeps the balances by name, so they outlast their addresses. An ordinary (mobile) address or a reply
+// address acquires its balance with its first message, and releases it when the address is removed. The pointer is changed
+// under the lock of the address, and read without it.
 
 // enterBalance enters a batch that has arrived on r in the address's balance. If the address has no balance, each message
 // looks for one by its own address.

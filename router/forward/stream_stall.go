@@ -13,7 +13,7 @@ import (
 // (Treatment.StallTimeout) and other messages may be waiting for it. It also frees a service from a large reply that its
 // client does not read.
 //
-// The periodic sweep drives all of this. The state of such a message is guarded by the lock of its sender's connection,
+// The periodic sweep checks these timeouts. The state of such a message is guarded by the lock of its sender's connection,
 // which must not be taken under the lock of the address. So a sweep collects its candidates under the lock of the address,
 // releases that, and then visits the connections. Times and durations are in nanoseconds.
 

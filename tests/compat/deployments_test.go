@@ -36,6 +36,8 @@ var deployments = []deploymentRow{
 	{"TLS clients under a memory limit", manyTLSClients, "0.4"},
 	{"reply across an outage", replyAcrossOutage, "0.4"},
 	{"broker restart", brokerRestart, ""},
+	{"worker restart at a closest work queue", closestWorkerRestarts, "0.6"},
+	{"newest CRL of a healthy CA", newestCRL, "0.6"},
 }
 
 // nearbyDeployments need a round trip below 5 ms between routers, which the load of the other tests would spoil.

@@ -153,6 +153,12 @@ vhost: [{hostname: acme, tenant: true, groups: {staff: {users: carol, remoteHost
 `
 		attributes = append(attributes, "workQueue", "singleActive", "tenant")
 	}
+	if cmp.Or(before.release, after.release).deadLetters {
+		full += `---
+address: [{prefix: tasks, workQueue: true, retrySeconds: 300, deadLetterAddress: jobs}]
+`
+		attributes = append(attributes, "retrySeconds", "deadLetterAddress")
+	}
 	writeFile(t, home, "full.yaml", full)
 	before.await(t, home, "mesh apply full.yaml --dir paris", "")
 	exports := map[string]string{"shown.conf": "", "shown.yaml": " -o yaml", "shown.json": " -o json"}

@@ -11,14 +11,14 @@ import (
 	"sluice/cmd/internal/command"
 	"sluice/router"
 	"sluice/router/control/config"
+	"sluice/tests/harness/home"
 	"sluice/tests/harness/slow"
 )
 
 func TestMeshClientCommands(t *testing.T) {
 	slow.Test(t)
 	root := t.TempDir()
-	t.Setenv("XDG_CONFIG_HOME", root)
-	t.Setenv("HOME", root)
+	home.New(t)
 	run := func(args []string, status int, want string) string {
 		t.Helper()
 		var stdout, stderr strings.Builder

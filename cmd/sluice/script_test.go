@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
@@ -12,12 +13,31 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"sluice/cmd/internal/command"
+	"sluice/tests/harness/home"
 )
 
 // The commands are tested by scripts under testdata: what people type, what
 // they see, and the exit status.
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"sluice": main})
+	testscript.Main(removingHome{m}, map[string]func(){"sluice": main})
+}
+
+// removingHome cleans up after the tests, since testscript.Main does not return.
+type removingHome struct{ *testing.M }
+
+func (m removingHome) Run() int {
+	defer home.Remove()
+	return m.M.Run()
+}
+
+// userHome gives a script a home in which $WORK/config is the user's configuration directory, on Linux and macOS.
+func userHome(ts *testscript.TestScript, _ bool, _ []string) {
+	dir, config := ts.MkAbs("home"), ts.MkAbs("config")
+	ts.Check(os.MkdirAll(config, 0o700))
+	ts.Check(os.MkdirAll(filepath.Join(dir, "Library"), 0o700))
+	ts.Check(os.Symlink(config, filepath.Join(dir, ".config")))
+	ts.Check(os.Symlink(config, filepath.Join(dir, "Library", "Application Support")))
+	ts.Setenv("HOME", dir)
 }
 
 func TestScripts(t *testing.T) {
@@ -27,9 +47,11 @@ func TestScripts(t *testing.T) {
 		Setup: func(e *testscript.Env) error {
 			// The race detector makes every process wait a second at its end.
 			e.Setenv("GORACE", "atexit_sleep_ms=0")
+			e.Setenv(home.Isolated, e.Getenv("HOME")) // testscript has replaced the environment
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
+			"home":         userHome,
 			"status":       status,
 			"ports":        ports,
 			"ready":        ready,

@@ -6,8 +6,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"sluice/tests/harness/home"
 )
 
 // A ClientSite is a mesh of one site that accepts clients as localhost and 127.0.0.1. The client billing has joined, and
@@ -31,7 +34,7 @@ func StartClientSite(t testing.TB) *ClientSite {
 		var stderr strings.Builder
 		cmd := exec.CommandContext(ctx, Path(t), strings.Fields(fmt.Sprintf(format, args...))...)
 		cmd.Dir, cmd.Stderr = dir, &stderr
-		cmd.Env = append(os.Environ(), "HOME="+dir, "XDG_CONFIG_HOME="+dir, "SLUICE_MESH_DIR=sluice-mesh", "SLUICE_CRASH_DIR=none")
+		cmd.Env = slices.Concat(os.Environ(), home.Env(dir), []string{"SLUICE_MESH_DIR=sluice-mesh", "SLUICE_CRASH_DIR=none"})
 		out, err := cmd.Output()
 		if err != nil {
 			t.Fatalf("%v: %v\n%s%s", cmd.Args, err, out, &stderr)

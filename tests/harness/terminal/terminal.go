@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/home"
 )
 
 // A Terminal is one bash in an empty directory, with sluice on its PATH. Its jobs end with the test.
@@ -48,7 +49,8 @@ func New(t *testing.T) *Terminal {
 
 	bash := exec.Command(harness.Tool(t, "bash"), "-o", "pipefail")
 	bash.Dir, bash.Stdout, bash.Stderr, bash.ExtraFiles = s.Dir, screen, screen, []*os.File{promptWriter}
-	bash.Env = append(os.Environ(), "PATH="+s.bin+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+t.TempDir(), "SLUICE_CRASH_DIR=none")
+	bash.Env = append(os.Environ(), "PATH="+s.bin+":"+os.Getenv("PATH"), "SLUICE_CRASH_DIR=none")
+	bash.Env = append(bash.Env, home.Env(t.TempDir())...)
 	// Unbuffered Python writes a line and its newline separately, so another job's output can come between them.
 	bash.Env = append(bash.Env, "PYTHONUNBUFFERED=")
 	s.keyboard, err = bash.StdinPipe()

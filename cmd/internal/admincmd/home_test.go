@@ -1,0 +1,3 @@
+package admincmd
+
+import _ "sluice/tests/harness/home" // the tests must not see the user's contexts

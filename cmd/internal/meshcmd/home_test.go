@@ -1,0 +1,3 @@
+package meshcmd
+
+import _ "sluice/tests/harness/home" // the tests must not see the user's contexts

@@ -304,7 +304,9 @@ func (s *session) attach(a *frames.Attach) *link {
 	if !l.sending && a.ReceiverSettleMode == amqp.ReceiverSettleSecond {
 		l.awaitsRouter = map[amqp.DeliveryNumber]bool{}
 	}
-	a.InitialDeliveryCount, l.count, l.limit = amqp.FirstSerial, amqp.FirstSerial, amqp.FirstSerial
+	if a.InitialDeliveryCount != offByOne {
+		a.InitialDeliveryCount, l.count, l.limit = amqp.FirstSerial, amqp.FirstSerial, amqp.FirstSerial
+	}
 	s.conn.links = append(s.conn.links, l)
 	s.conn.send(s.channel, a)
 	return l

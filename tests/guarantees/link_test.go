@@ -54,6 +54,9 @@ type link struct {
 	awaitsRouter map[amqp.DeliveryNumber]bool
 }
 
+// offByOne is the initial-delivery-count of a sending link that counts from 0 all the same, as the Node library amqp10 does.
+const offByOne = 1
+
 type delivery struct {
 	*message
 	id      amqp.DeliveryNumber

@@ -75,6 +75,8 @@ func (p *plan) features() []feature {
 		{"dead-letters", &p.deadLetters, 50},
 		{"late-workers", &p.lateWorkers, 33},
 		{"backlogs", &p.backlogs, 50},
+		{"closest-jobs", &p.closestJobs, 33},
+		{"off-by-one", &p.offByOne, 25},
 	}
 }
 

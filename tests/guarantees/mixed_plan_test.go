@@ -127,6 +127,8 @@ type plan struct {
 	squeezed bool // see squeezeNeighbours
 	suspends bool // see suspendAddresses
 
+	closestJobs    bool // the work queues, other than the single active one, are closest instead of balanced
+	offByOne       bool // some producers announce an initial-delivery-count of 1 and count from 0
 	closestBinding bool // the exchange feeds a closest address instead of a balanced one
 
 	topology string
@@ -167,6 +169,11 @@ func (p *plan) options(id string) bubble.Options {
 	o := path{}.options()
 	if p.deadLetters {
 		withDeadLetters(&o)
+	}
+	for i := range o.Addresses {
+		if a := &o.Addresses[i]; p.closestJobs && a.WorkQueue {
+			a.Distribution = config.Closest
+		}
 	}
 	rule := func(prefix string, set func(*config.Address)) {
 		a := config.DefaultAddress()

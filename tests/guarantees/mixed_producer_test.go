@@ -77,9 +77,14 @@ func (m *mixed) addProducer(router *bubble.Router, to *traits, beside *producer)
 	if to != nil {
 		address = to.target
 	}
-	if beside == nil {
+	switch {
+	case beside == nil && m.offByOne && len(m.senders)%3 == 0:
+		a := amqptest.Sending(fmt.Sprintf("sender%d@%s", len(m.senders), router.ID), 0, m.target(address))
+		a.InitialDeliveryCount = offByOne
+		p.sender = m.senderOn(m.attach(site{router: router}, a))
+	case beside == nil:
 		p.sender = m.sender(site{router: router}, address)
-	} else {
+	default:
 		name := fmt.Sprintf("sender%d@%s", len(m.senders), beside.name)
 		p.sender = m.senderOn(beside.session.attach(amqptest.Sending(name, uint32(len(beside.conn.links)), address)))
 	}

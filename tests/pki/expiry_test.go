@@ -56,10 +56,14 @@ func TestExpiryIsAnnounced(t *testing.T) {
 		change         func(*chain)
 		check, running string // the latter after a peer has connected
 	}{
-		{"7 hours of a day", lasts(-17, 7), "", ""},
-		{"5 hours of a day", lasts(-19, 5), list, list},
-		{"31 days of a year", lasts(-334*24, 31*24), "", ""},
-		{"29 days of a year", lasts(-336*24, 29*24), list, list},
+		{"2 hours of a day", lasts(-22, 2), "", ""},
+		{"1 hour of a day", lasts(-23, 1), list, list},
+		{"Vault, until its rebuild", lasts(-60, 12), "", ""},
+		{"AD CS, until its weekly publication", lasts(-7*24, 12), "", ""},
+		{"AD CS, until its monthly publication", lasts(-31*24, 12), "", ""},
+		{"AD CS, overdue", lasts(-7*24-2, 10), list, list},
+		{"24 days of a year", lasts(-341*24, 24*24), "", ""},
+		{"22 days of a year", lasts(-343*24, 22*24), list, list},
 		{"expired CRL", lasts(-9, -1), "", list}, // see TestCheckPredictsRefusals
 		{"superseded CRL", func(c *chain) { lasts(-9, 1)(c); c.addCRL(c.mid) }, "", ""},
 		{"CRL without an end", func(c *chain) { c.midCRL.tbs.NextUpdate = time.Time{} }, "", ""},

@@ -32,7 +32,8 @@ func TestOnePackageDecidesOnAccess(t *testing.T) {
 	})
 	found := usesOutside(t, "policy", "router/control/policy.Decision.Rights")
 	onlyIn(t, "call policy.Rules.Admit, which also finds the tenant", found, map[string]string{
-		"meshcmd.edgeObjection": "a warning about a site whose address is not known yet",
+		"meshcmd.edgeObjection":         "a warning about a site whose address is not known yet",
+		"meshconfig.deadLetterWarnings": "a warning about sites whose addresses are not known",
 	})
 }
 

@@ -189,6 +189,7 @@ func (p *publication) publish(next *config.Mesh) error {
 	r.Version, r.Changed = draft.Base, !next.Equal(p.current)
 	r.addPreview(p.current, next, answers)
 	r.addValues(p.current, next)
+	r.addWorkQueues(next)
 	if !command.Structured(c) {
 		r.printPreview(c)
 	}

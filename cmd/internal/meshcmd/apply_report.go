@@ -1,7 +1,9 @@
 package meshcmd
 
 import (
+	"cmp"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,8 +19,10 @@ import (
 	"sluice/router/control/measure"
 )
 
-// maxNamed is how many sites or addresses one line names.
-const maxNamed = 8
+const (
+	maxNamed      = 8  // how many sites or addresses one line names
+	maxWorkQueues = 20 // how many work queues the text describes
+)
 
 // publishReport is what "mesh apply" and "mesh rollback" print as an object.
 type publishReport struct {
@@ -30,6 +34,8 @@ type publishReport struct {
 	Version   int64           `json:"version"` // the newest
 	Changes   []meshChange    `json:"changes"`
 	Sites     []siteState     `json:"sites"`
+	// WorkQueues describes each work queue of the configuration, as "sluice check" does.
+	WorkQueues []string `json:"workQueues,omitempty"`
 
 	previewed int // sites that have answered the preview
 }
@@ -129,9 +135,34 @@ func (r *publishReport) addPreview(current, next *config.Mesh, answers []enroll.
 	}
 }
 
-func hasTenants(m *config.Mesh) bool {
+// sectionsOf returns a configuration with only the sections of m. It is empty if they are not valid on their own.
+func sectionsOf(m *config.Mesh) *config.Config {
 	c, _ := new(config.Config).WithMesh(m)
-	return c != nil && slices.ContainsFunc(c.Vhosts, func(v config.Vhost) bool { return v.Tenant })
+	return cmp.Or(c, new(config.Config))
+}
+
+func hasTenants(m *config.Mesh) bool {
+	return slices.ContainsFunc(sectionsOf(m).Vhosts, func(v config.Vhost) bool { return v.Tenant })
+}
+
+func (r *publishReport) addWorkQueues(next *config.Mesh) {
+	for _, a := range sectionsOf(next).Addresses {
+		if a.WorkQueue || a.SingleActive {
+			r.WorkQueues = append(r.WorkQueues, command.AddressLine(&a))
+		}
+	}
+}
+
+func (r *publishReport) printWorkQueues(w io.Writer) {
+	if len(r.WorkQueues) > 0 {
+		_, _ = fmt.Fprintln(w, "\nWork queues:")
+	}
+	for _, line := range r.WorkQueues[:min(len(r.WorkQueues), maxWorkQueues)] {
+		_, _ = fmt.Fprintln(w, "  "+render.Line(line))
+	}
+	if more := len(r.WorkQueues) - maxWorkQueues; more > 0 {
+		_, _ = fmt.Fprintf(w, "  and %d more, which -o json lists\n", more)
+	}
 }
 
 func (r *publishReport) addStatus(answers []enroll.SiteAnswer) {
@@ -189,6 +220,7 @@ func (r *publishReport) printPreview(c *cli.Context) {
 		lines = []command.PlanLine{{Sign: "~", What: "text of the configuration", Text: "no router behaves differently"}}
 	}
 	command.PrintPlan(c.App.Writer, lines)
+	r.printWorkQueues(c.App.Writer)
 }
 
 // stateNotes explain the states that have no error text.

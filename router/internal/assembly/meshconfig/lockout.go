@@ -15,16 +15,13 @@ import (
 func lockedOutEdges(dir enroll.Dir, running, next *config.Config, closed []entities.Effect) (effects []entities.Effect) {
 	before, err1 := policy.NewRules(running.Policy, running.Vhosts)
 	after, err2 := policy.NewRules(next.Policy, next.Vhosts)
-	sites, err3 := dir.Sites()
-	listener := slices.IndexFunc(running.Listeners, func(l config.Listener) bool { return l.AcceptEdges })
-	self := slices.IndexFunc(sites, func(s enroll.Site) bool { return s.Name == running.Router.ID })
-	if cmp.Or(err1, err2, err3) != nil || listener < 0 || self < 0 { // the rest of the preview reports errors
+	if cmp.Or(err1, err2) != nil { // the rest of the preview reports errors
 		return nil
 	}
-	vhost := cmp.Or(running.Listeners[listener].PolicyVhost, sites[self].Address.Host)
+	sites, vhost := edgeSites(dir, running)
 	for _, s := range sites {
 		who := "edge router " + s.Name
-		if s.Role != enroll.Edge || s.State != "joined" || slices.ContainsFunc(closed, func(e entities.Effect) bool { return e.What == who }) {
+		if s.State != "joined" || slices.ContainsFunc(closed, func(e entities.Effect) bool { return e.What == who }) {
 			continue
 		}
 		caller := policy.Caller{Vhost: vhost, User: s.Name}
@@ -33,6 +30,19 @@ func lockedOutEdges(dir enroll.Dir, running, next *config.Config, closed []entit
 		}
 	}
 	return effects
+}
+
+// edgeSites returns the mesh's edge sites, and the vhost that the policy applies to them at this router. It returns nothing if
+// this router accepts no edge routers.
+func edgeSites(dir enroll.Dir, c *config.Config) (edges []enroll.Site, vhost string) {
+	sites, err := dir.Sites()
+	listener := slices.IndexFunc(c.Listeners, func(l config.Listener) bool { return l.AcceptEdges })
+	self := slices.IndexFunc(sites, func(s enroll.Site) bool { return s.Name == c.Router.ID })
+	if err != nil || listener < 0 || self < 0 {
+		return nil, ""
+	}
+	vhost = cmp.Or(c.Listeners[listener].PolicyVhost, sites[self].Address.Host)
+	return slices.DeleteFunc(sites, func(s enroll.Site) bool { return s.Role != enroll.Edge }), vhost
 }
 
 // noGroup says why no group has a caller, or "". It ignores remoteHosts, since the caller's address is not known.

@@ -44,7 +44,8 @@ func (r *Router) PreviewDocument(dir enroll.Dir, d *enroll.Document) (p enroll.P
 	for _, e := range append(closed, lockedOutEdges(dir, running, next, closed)...) {
 		p.Disconnects = append(p.Disconnects, enroll.Effect(e))
 	}
-	p.Warnings, p.Connections = append(newWarnings(file, next), userWarnings(dir, next)...), routeConnections(running, next.Mesh)
+	p.Warnings = slices.Concat(newWarnings(file, next), userWarnings(dir, next), deadLetterWarnings(dir, next))
+	p.Connections = routeConnections(running, next.Mesh)
 	return p, nil
 }
 

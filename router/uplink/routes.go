@@ -39,6 +39,13 @@ type asking struct {
 	own    map[string]route // routes that lead to somebody here, by name
 }
 
+// MayManage reports whether there is an uplink whose interior router lets this router use its management.
+func (s *Shared) MayManage() bool {
+	s.asking.mu.Lock()
+	defer s.asking.mu.Unlock()
+	return s.asking.up != nil
+}
+
 // A route is one of this router.
 type route struct {
 	d       routes.Direction

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/amqp"
 	"sluice/amqp/amqptest"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
@@ -38,6 +39,50 @@ func TestIdleReceiver_IsNamedIfItHeldMessages(t *testing.T) {
 		wait(20)
 		worker.Until("", "close")
 		wantRefusals(t, r)
+	}))
+	for _, source := range []string{"news/today", "news/#", "all", "$share/archive/news/#"} {
+		t.Run("subscriber of "+source, bubbles(func(t *testing.T) {
+			o := o
+			o.Addresses = []config.Address{{Prefix: "news", Distribution: config.Topic}, {Prefix: "all", Distribution: config.Multicast}}
+			r, to := bubble.New(t, o), "news/today"
+			if source == "all" {
+				to = source
+			}
+			device := r.Receiver("device", source, 10)
+			r.Sender("publisher", to).Write(amqptest.With(amqptest.Transfer(0, 0), amqptest.Text("news")))
+			device.Message("")
+			wait(20)
+			device.Until("", "close")
+			if source[0] == '$' { // a worker of a shared subscription may get its messages again
+				wantProblem(t, r, measure.IdleReceiver, "1 connection")
+			} else {
+				wantRefusals(t, r)
+			}
+		}))
+	}
+	t.Run("subscriber and worker", bubbles(func(t *testing.T) {
+		o := o
+		o.Addresses = []config.Address{{Prefix: "news", Distribution: config.Topic}}
+		r := bubble.New(t, o)
+		device := r.Receiver("device", "news", 10)
+		device.Attach(amqptest.Receiving("commands", 1, "jobs"))
+		device.Write(amqptest.Flow(1, 0, 10))
+		for _, to := range []string{"news", "jobs"} {
+			r.Sender(to, to).Write(amqptest.With(amqptest.Transfer(0, 0), amqptest.Text("x")))
+		}
+		wait(20)
+		wantProblem(t, r, measure.IdleReceiver, `"jobs"`)
+	}))
+	t.Run("subscriber on a link route", bubbles(func(t *testing.T) {
+		r, attach := bubble.New(t, o), amqptest.Receiving("in", 0, "orders")
+		attach.Source.Capabilities = []amqp.Symbol{"topic"}
+		l := route(r, jmsBroker(r, "broker"), attach)
+		l.client.Write(amqptest.Flow(0, 0, 1))
+		l.broker.Until("", "flow link-credit=1")
+		l.sends(amqptest.Transfer(0, 0), amqptest.Text("news"))
+		wait(20)
+		l.client.Until("", "close")
+		wantNoProblem(t, r, measure.IdleReceiver)
 	}))
 	t.Run("link route", bubbles(func(t *testing.T) {
 		r := bubble.New(t, o)

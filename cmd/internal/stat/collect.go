@@ -42,13 +42,14 @@ func (o order) keys(r *Record) []any {
 // order that was asked for, many rows are passed on as they come. A limit only
 // cuts the list: it does not change which rows come first.
 type collector struct {
-	order  order
-	asked  bool                  // for this order
-	limit  int                   // rows; 0: all
-	latest bool                  // the limit means the last ones
-	causes bool                  // rows are problems
-	fold   func([]*item) []*item // shortens them for a person; may be nil
-	emit   func(*item) error
+	order   order
+	asked   bool                  // for this order
+	limit   int                   // rows; 0: all
+	latest  bool                  // the limit means the last ones
+	causes  bool                  // rows are problems
+	fold    func([]*item) []*item // shortens them for a person; may be nil
+	inspect func([]*item)         // sees all problems, sorted; may be nil
+	emit    func(*item) error
 
 	items   []*item
 	streams bool
@@ -112,6 +113,9 @@ func (c *collector) finish() error {
 	}
 	slices.SortStableFunc(c.items, c.order.compare)
 	if c.causes {
+		if c.inspect != nil {
+			c.inspect(c.items)
+		}
 		c.items = rootCauses(c.items)
 		if c.fold != nil {
 			c.items = c.fold(c.items)

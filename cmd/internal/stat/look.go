@@ -92,8 +92,9 @@ type Look struct {
 	before, tally *tally
 	block         func(*Record, *Options) []string // of the view
 	fresh         func(router string, p *management.Page)
-	goesOn        bool // no heading: rows have been shown before
-	height        int  // rows of a table that are shown; 0: all
+	everyProblem  func(sorted []*item) // if not nil, it gets the problems before repetitions and effects are removed
+	goesOn        bool                 // no heading: rows have been shown before
+	height        int                  // rows of a table that are shown; 0: all
 	at            time.Time
 }
 
@@ -332,7 +333,7 @@ func (l *Look) sorted(v *View, served map[string]bool) (order, error) {
 
 // collector returns one that knows how many rows are shown.
 func (l *Look) collector(v *View) *collector {
-	c := &collector{asked: l.Sort != "" || l.Reverse || l.height > 0, limit: l.Limit, latest: v.latest && !l.Reverse, causes: v.causes}
+	c := &collector{asked: l.Sort != "" || l.Reverse || l.height > 0, limit: l.Limit, latest: v.latest && !l.Reverse, causes: v.causes, inspect: l.everyProblem}
 	if c.asked = c.asked || v.top > 0 || v.causes; c.limit == 0 && !l.Wide {
 		c.limit = v.top
 	}

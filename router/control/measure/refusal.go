@@ -28,6 +28,7 @@ type Refusal struct {
 	Others bool
 
 	Container, Reason string // the last time
+	Receiver          bool   // the last refused link was one on which the peer wanted to receive
 	Count             uint64
 	Since, Last       time.Time
 }

@@ -180,6 +180,11 @@ func (s *Snapshot) persistentRefusal(group []*refusals.Row, count uint64) measur
 	if r.Kind == measure.SiteRefusal && r.Container != "" && len(peers) == 1 {
 		p.Cause = refusedCause(r.Container)
 	}
+	for _, row := range group {
+		if row.Receiver && row.Address != "" && len(p.Explains) < maxExplained {
+			p.Explains = append(p.Explains, noReceiversCause(row.Address))
+		}
+	}
 	if r.Kind == measure.MessageRefusal { // those of anonymous links do not count under the name that they give
 		p.Explains = []string{failingCause(r.Address), failingCause(failures.Overflow)}
 	}

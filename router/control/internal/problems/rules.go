@@ -91,11 +91,15 @@ var rules = []rule{
 		kind: measure.ShortMemory, find: jobOwners, heading: "Jobs fill the memory of router %s",
 		others: "other users are held back for their jobs at router %s", seeAll: seeAddresses,
 	},
+
+	// no_receivers.go
 	{
 		kind: measure.NoReceivers, grace: shortGrace, find: noReceivers, heading: "No receiver for %q",
 		others: "other addresses have no receiver, and their senders wait at router %s",
 		seeAll: seeAddresses, oldestFirst: true,
 	},
+
+	// senders.go
 	{
 		kind: measure.FullAddress, grace: stuckGrace, find: fullAddresses, heading: "Senders to %q are blocked",
 		others: "other addresses are full at router %s", seeAll: seeAddresses, oldestFirst: true,

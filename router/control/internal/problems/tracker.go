@@ -26,6 +26,7 @@ type finding struct {
 	// since is when it began. If that is zero, it began when the Tracker first saw its key and episode.
 	since   time.Time
 	episode uint64 // changes if the condition has ended and come back between two snapshots
+	certain bool   // it cannot be a passing state, so the grace period does not apply
 	// confirm, if not nil, is a further test after the grace period.
 	confirm func() bool
 	// describe is called only for those that are listed. The Tracker fills in Kind, Key, Since and Heading.
@@ -111,7 +112,7 @@ func (t *Tracker) due(r *rule, s *Snapshot) []finding {
 		if f.since.IsZero() {
 			f.since = t.firstSeen(findingID{r.kind, f.key}, f.episode, s.Now)
 		}
-		if r.grace != nil && s.Now.Sub(f.since) < r.grace(s) {
+		if r.grace != nil && !f.certain && s.Now.Sub(f.since) < r.grace(s) {
 			continue
 		}
 		if f.confirm == nil || f.confirm() {

@@ -67,7 +67,7 @@ func (r *Row) absorb(other *Row) {
 		r.Since = other.Since
 	}
 	if !other.Last.Before(r.Last) {
-		r.Last, r.Reason, r.Container = other.Last, other.Reason, other.Container
+		r.Last, r.Reason, r.Container, r.Receiver = other.Last, other.Reason, other.Container, other.Receiver
 	}
 }
 

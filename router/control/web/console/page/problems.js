@@ -1,6 +1,6 @@
 // What is wrong at any router of the mesh, worst first.
 
-const NAMES = ["identity", "kind", "critical", "rank", "cause", "explains", "affectedType", "affected", "subject", "peers", "since", "heading", "text", "advice", "command", "address", "connectionId"];
+const NAMES = ["identity", "kind", "critical", "rank", "cause", "explains", "affectedType", "affected", "subject", "peers", "since", "heading", "text", "advice", "command", "address", "connectionId", "waiting"];
 /** Older routers give no rank. Of their problems, those that hold up no message come last. */
 const UNRANKED = 1000, HARMLESS = ["refused-login", "crash", "certificate"];
 
@@ -27,13 +27,15 @@ export async function findProblems(page) {
   const list = answers.flatMap(({ router, result }) => result?.map((p) => locate(p, router))
     ?? { kind: "silent-router", identity: "silent", router, critical: true, rank: -1, heading: `Router ${router.id} does not answer` });
   const lost = new Set(list.filter((p) => p.kind === "lost-router").map((p) => p.subject));
-  // One cause is one problem: the first of its reports, unless it is only an effect of another.
-  const covered = new Set(list.flatMap((p) => (p.explains ?? []).filter((effect) => effect !== p.cause)));
-  page.reports = list.sort((a, b) => b.critical - a.critical || rank(a) - rank(b) || a.since - b.since);
-  page.problems = list.filter((p) => {
+  // One cause is one problem: the first of its reports, unless it is only an effect of another. Each router that holds
+  // messages is listed all the same. "sluice stat" has the same rules (causes.go).
+  const explained = new Set(list.flatMap((p) => (p.explains ?? []).filter((effect) => effect !== p.cause))), listed = new Set();
+  page.reports = list.sort((a, b) => b.critical - a.critical || rank(a) - rank(b) || (b.waiting ?? 0) - (a.waiting ?? 0) || a.since - b.since);
+  const roots = list.filter((p) => {
     if (p.kind === "silent-router") return !lost.has(p.router.id);
-    return cause(p) == null || (!covered.has(cause(p)) && covered.add(cause(p)));
+    return cause(p) == null || (!explained.has(cause(p)) && (!listed.has(cause(p)) || p.waiting > 0) && listed.add(cause(p)));
   });
+  page.problems = [...roots, ...list.filter((p) => explained.has(cause(p)) && p.waiting > 0 && p.kind === "no-receivers")];
 }
 
 /** The most problems of one kind or cause that get an entry each. "sluice stat" has the same rules (fold.go). */

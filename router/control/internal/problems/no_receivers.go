@@ -1,0 +1,102 @@
+package problems
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"sluice/router/control/internal/refusals"
+	"sluice/router/control/measure"
+	"sluice/router/internal/base/quota"
+)
+
+// allowTarget is the advice for an address to which an edge router may not send.
+const allowTarget = "If its receivers are at other routers, add it to the targets of this router's user group, " +
+	"or check that group's limits. Otherwise start a receiver here"
+
+// noReceivers finds the addresses whose senders or messages wait because this router can reach no receiver.
+func noReceivers(s *Snapshot) (list []finding) {
+	wildcards := sync.OnceValue(s.unmatchedWildcards)
+	for i := range s.Blocked {
+		if a := &s.Blocked[i]; !a.Full {
+			list = append(list, finding{
+				key: a.Key,
+				// An address that is used only within a site is refused too, and its receiver may just be restarting.
+				certain:  s.RefusedTargets[AddressText(a.Key)] != "" && !a.DeliveredHere,
+				confirm:  func() bool { return a.waitingSenders() > 0 || a.Waiting > 0 },
+				describe: func() measure.Problem { return s.noReceiver(a, wildcards()) },
+			})
+		}
+	}
+	return sortedByKey(list)
+}
+
+// noReceiver describes an address that has no receiver as far as this router knows.
+func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) measure.Problem {
+	p := aboutAddress(a.Key, a.Peers...)
+	name, senders := Short(p.Name), a.whoWaits()
+	p.Waiting = a.Waiting
+	for i := range s.AutoLinks {
+		if l := &s.AutoLinks[i]; !l.In && l.Address == p.Name && l.Oper != "active" {
+			p.Text = fmt.Sprintf("address %q has no link to its queue, and %s at router %s", name, senders, s.ID)
+			p.Advice, p.Command = "See whether its broker is connected", s.here(seeAutoLinks)
+			return p
+		}
+	}
+	p.Cause = noReceiversCause(p.Name)
+	p.Text = fmt.Sprintf("nobody receives from %q, and %s at router %s", name, senders, s.ID)
+	p.Advice, p.Command = "Start a receiver, or compare the spelling with other addresses", seeAddresses
+	if s.meshed() {
+		p.Command += " --all"
+	}
+	unknown := fmt.Sprintf("router %s knows no receiver of %q, and %s", s.ID, name, senders)
+	refused := s.refusedReceiver(p.Name)
+	switch advice := s.spellingAdvice(p.Name, wildcards); {
+	case advice != "":
+		p.Advice = advice + ". See the addresses"
+	case s.meshed() && len(a.Key) > quota.MaxKey:
+		p.Text = unknown + "; the address is too long to be announced between routers"
+		p.Advice = fmt.Sprintf("Use an address of at most %d bytes, or attach a receiver to this router. "+
+			"See the addresses", quota.MaxKey-len("M0"))
+	case s.RefusedTargets[p.Name] != "":
+		p.Heading = fmt.Sprintf("Edge router %s may not send to %q", Short(s.ID), measure.Cut(p.Name, maxHeadingName))
+		p.Text, p.Cause = fmt.Sprintf("%s at router %s, because %s", senders, s.ID, s.uplinkRefusalText(p.Name)), ""
+		p.Advice, p.Command = allowTarget+". See the attempts", s.here("sluice stat log edge:")
+		if similar := s.Directory.Similar(p.Name); similar != "" {
+			p.Advice = fmt.Sprintf("Did you mean %q? %s", similar, p.Advice)
+		}
+	case s.omitsAddresses():
+		p.Text = unknown + "; receivers at other routers may have been left out at an address limit"
+		p.Advice, p.Command = "Resolve the address-limit problem first", seeMeshProblems
+	case s.NoUplink:
+		p.Text, p.Cause = unknown+"; it has no uplink", uplinkCause(s.ID)
+		p.Advice, p.Command = "See why its connectors fail", s.here(seeConnectors)
+		p.Waiting = 0 // the problem no-uplink counts them
+	case refused != nil:
+		p.Heading = fmt.Sprintf("Receiver of %q is refused", measure.Cut(p.Name, maxHeadingName))
+		p.Text = fmt.Sprintf("%s at router %s, which does not let %s receive from %q%s",
+			senders, s.ID, refusedPeer(refused), name, refusalCause(refused))
+		p.Advice = "Add the address to the sources of that user's group, or start another receiver. See who is refused"
+		p.Cause, p.Command = "", s.here(seeRefusals)
+	case s.Directory.Similar(p.Name) != "":
+		p.Advice = didYouMean(s.Directory.Similar(p.Name)) + ". See the addresses"
+	}
+	return p
+}
+
+func (s *Snapshot) uplinkRefusalText(name string) string {
+	return fmt.Sprintf("the interior router refuses its link to %q: %s", Short(name), errorText(s.RefusedTargets[name]))
+}
+
+// refusedReceiver returns the recent refusal of a client or edge router that wanted to receive from an address, or nil.
+func (s *Snapshot) refusedReceiver(name string) *refusals.Row {
+	i := slices.IndexFunc(s.Refusals, func(r refusals.Row) bool { return r.Receiver && r.Address == name && s.stillRefused(&r) })
+	if i < 0 {
+		return nil
+	}
+	return &s.Refusals[i]
+}
+
+func didYouMean(similar string) string {
+	return fmt.Sprintf("Did you mean %q, which has a receiver? Otherwise start one", similar)
+}

@@ -53,6 +53,13 @@ func Dial(ctx context.Context, o Options) (*goamqp.Conn, error) {
 	return nil, &Error{Err: fmt.Errorf("interrupted while connecting to %s", t.url)}
 }
 
+type dialerKey struct{}
+
+// WithDialer returns a context in which Dial gets its sockets from dial. It lets tests run commands on a simulated network.
+func WithDialer(ctx context.Context, dial func(hostPort string) (net.Conn, error)) context.Context {
+	return context.WithValue(ctx, dialerKey{}, dial)
+}
+
 // open makes the connection and everything on it.
 func (t *target) open(ctx context.Context, meter *Meter, inbox *Inbox, opts *goamqp.ConnOptions) (*goamqp.Conn, error) {
 	socket, err := t.socket(ctx)
@@ -82,6 +89,9 @@ func (t *target) open(ctx context.Context, meter *Meter, inbox *Inbox, opts *goa
 
 // socket connects, and adds TLS and a WebSocket if the URL says so.
 func (t *target) socket(ctx context.Context) (net.Conn, error) {
+	if dial, ok := ctx.Value(dialerKey{}).(func(string) (net.Conn, error)); ok {
+		return dial(t.url.Host)
+	}
 	switch {
 	case strings.HasPrefix(t.url.Scheme, "ws"):
 		return t.webSocket(ctx)

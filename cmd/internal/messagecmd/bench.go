@@ -233,7 +233,9 @@ func (p *pair) send(ctx context.Context) error {
 	outstanding := make(chan goamqp.SendReceipt, p.window)
 	settled := make(chan error, 1)
 	go func() { settled <- p.settle(ctx, outstanding) }()
+	returned := closeIfStuck(ctx, p.conns[1])
 	err := p.sendAll(ctx, outstanding)
+	returned()
 	close(outstanding)
 	return errors.Join(err, <-settled)
 }

@@ -99,6 +99,7 @@ type requesting struct {
 	reporter *reporter
 
 	inbox    client.Inbox
+	conn     *goamqp.Conn
 	sender   *goamqp.Sender
 	receiver *goamqp.Receiver
 }
@@ -106,7 +107,7 @@ type requesting struct {
 // attach makes a link for the replies, and one for the requests. Each has a session, because
 // RabbitMQ refuses a link by the end of its session.
 func (r *requesting) attach(ctx context.Context, conn *goamqp.Conn) error {
-	r.named = r.replyTo != ""
+	r.conn, r.named = conn, r.replyTo != ""
 	in, err := conn.NewSession(ctx, nil)
 	if err == nil {
 		r.receiver, err = in.NewReceiver(ctx, r.replyTo, &goamqp.ReceiverOptions{DynamicAddress: !r.named, Credit: 10})
@@ -149,7 +150,9 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 	p.ReplyTo = &r.replyTo
 	p.MessageID = cmp.Or[any](p.MessageID, strconv.FormatUint(rand.Uint64(), 36))
 	p.CorrelationID = cmp.Or[any](p.CorrelationID, p.MessageID)
+	returned := closeIfStuck(ctx, r.conn)
 	receipt, err := r.sender.SendWithReceipt(ctx, m, nil)
+	returned()
 	if err != nil {
 		return r.ended(interrupted, ctx, err, "no service took the request to %q", r.address)
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os/signal"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -16,6 +17,7 @@ import (
 
 	"sluice/cmd/internal/client"
 	"sluice/cmd/internal/command"
+	"sluice/cmd/internal/management"
 )
 
 // Send returns the command "sluice send".
@@ -75,12 +77,13 @@ func send(c *cli.Context) error {
 	defer stop()
 	s := &sending{template: t, count: count, limit: newLimit(c.Float64("rate")), outstanding: newOutstanding(c.Int("window")),
 		presettled: c.Bool("presettled"), timeout: c.Duration("timeout"), reporter: newReporter(c, "sent")}
-	opts.Meter = &s.meter
+	opts.Meter, opts.Inbox = &s.meter, management.NewInbox()
 	conn, err := client.Dial(ctx, opts)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
+	s.diagnose = func() string { return diagnose(ctx, conn, opts.Inbox, s.address) }
 	return s.run(ctx, conn, address)
 }
 
@@ -97,7 +100,11 @@ type sending struct {
 	timeout    time.Duration // 0: none
 	reporter   *reporter
 	address    string
+	diagnose   func() string // the routers' explanation of a stall, or ""; nil if they cannot be asked
 	*outstanding
+
+	asking       sync.Mutex             // the connection serves one diagnosis at a time
+	timeoutCause atomic.Pointer[string] // the diagnosis when the timeout expired
 
 	meter    client.Meter
 	writing  atomic.Uint64 // bytes that had left when the message began that is sent now
@@ -124,7 +131,9 @@ func (s *sending) run(ctx context.Context, conn *goamqp.Conn, address string) er
 	if s.timeout > 0 {
 		go s.watchdog(ctx, cancel)
 	}
+	returned := closeIfStuck(ctx, conn)
 	sendErr := s.send(ctx, conn, sender)
+	returned()
 	s.outstanding.waiting.Wait()
 	stopProgress()
 
@@ -150,7 +159,10 @@ var errTimeout = errors.New("timeout")
 
 // watchdog cancels when nothing was sent or settled for the timeout.
 func (s *sending) watchdog(ctx context.Context, cancel context.CancelCauseFunc) {
-	watch(ctx, s.timeout, s.moved, func() { cancel(errTimeout) })
+	watch(ctx, s.timeout, s.moved, func() {
+		s.timeoutCause.Store(new(s.cause())) // while the connection is still open
+		cancel(errTimeout)
+	})
 }
 
 func (s *sending) send(ctx context.Context, conn *goamqp.Conn, sender *goamqp.Sender) error {
@@ -248,6 +260,9 @@ func (s *sending) waiting() string {
 	if s.idle() {
 		return ""
 	}
+	if cause := s.cause(); cause != "" {
+		return cause
+	}
 	open, since := s.oldest()
 	switch n := s.under(); {
 	case n > 0:
@@ -259,6 +274,16 @@ func (s *sending) waiting() string {
 	return fmt.Sprintf("no receiver takes messages from %q now", s.address)
 }
 
+// cause returns the problem that the routers report for the address, or "".
+func (s *sending) cause() string {
+	if s.diagnose == nil {
+		return ""
+	}
+	s.asking.Lock()
+	defer s.asking.Unlock()
+	return s.diagnose()
+}
+
 // progress says how far a run came that did not come to its end.
 func (s *sending) progress() string {
 	n := s.reporter.messages.Load()
@@ -266,15 +291,21 @@ func (s *sending) progress() string {
 	if s.presettled {
 		text = s.of(n) + " sent"
 	}
+	cause := s.timeoutCause.Load()
+	diagnosed := cause != nil && *cause != ""
 	switch under := s.under(); {
 	case under > 0:
 		text += fmt.Sprintf("; the next one is only partly sent (%s)", humanBytes(float64(under)))
 	case s.outcomes[outcomeUnknown] > 0:
 		text += "; " + command.PluralOf(int(s.outcomes[outcomeUnknown]), "more was", "more were") + " sent, and may have been processed"
+	case s.noCredit && diagnosed:
 	case s.noCredit && n == 0:
 		return fmt.Sprintf("%s sent; no receiver takes messages from %q", s.of(0), s.address)
 	case s.noCredit:
 		text += fmt.Sprintf("; no receiver takes more messages from %q", s.address)
+	}
+	if diagnosed {
+		text += ". " + *cause
 	}
 	return text
 }

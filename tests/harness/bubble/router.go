@@ -245,6 +245,12 @@ func (r *Router) dial(to config.Role) *amqptest.Peer {
 	return r.peer(here)
 }
 
+// Socket returns a connection to the listener for clients, for a real client library. Any goroutine may call it.
+func (r *Router) Socket() (net.Conn, error) {
+	here, there := amqptest.NewPipe(r.o.PipeBytes)
+	return here, r.mesh.connect(r.ID+":"+string(config.RoleNormal), there)
+}
+
 func (r *Router) peer(end *amqptest.End) *amqptest.Peer {
 	p := amqptest.NewPeer(r.T, end)
 	r.peers = append(r.peers, p)

@@ -467,8 +467,16 @@ func (d *Driver) Close(err *amqp.Error) {
 // HangUp ends the connection without a close. Clients take that for a failure of the network,
 // and those that connect again by themselves do so at once. After a close some wait until
 // their idle time-out has passed. What has been written before still arrives.
+//
+// Qpid JMS does get a close, because nothing else makes it give up its unsettled sends. If it
+// still has one, closing that producer while the client reconnects blocks without a timeout.
 func (d *Driver) HangUp(why *amqp.Error) {
-	d.Do(func(*transport.Conn) {}) // the last outcomes are written
+	needsClose := false
+	d.Do(func(c *transport.Conn) { needsClose = c.Quirks().QpidJMS }) // Do also writes the last outcomes
+	if needsClose {
+		d.Close(why)
+		return
+	}
 	d.mu.Lock()
 	d.conn.Abandon(why)
 	d.lose(errEnded)

@@ -27,6 +27,14 @@ func jmsClient(r *bubble.Router, id string) *Peer {
 	return p
 }
 
+// wantForcedClose expects the router to disconnect Qpid JMS, which gives up its unsettled sends only on a close frame.
+func wantForcedClose(p *Peer, why string) {
+	p.T.Helper()
+	p.Want(why, "close ~amqp:connection:forced")
+	p.Write(&frames.Close{})
+	p.WantEnd("the close is answered")
+}
+
 // jmsBroker connects a broker that has shared subscriptions, and waits for its routes to spread.
 func jmsBroker(r *bubble.Router, id string) *Peer {
 	p, open := r.DialBroker(), Open(id)
@@ -115,7 +123,7 @@ func TestJMSRoute_Recovery(t *testing.T) {
 				bystander.Attach(Receiving("plain", 0, "plain"))
 				subscribeAt(other, broker, Receiving("o", 0, "orders"))
 				stop(subscribeAt(jms, broker, Receiving("j", 0, "orders")))
-				jms.WantEnd("no detach comes first")
+				wantForcedClose(jms, "no detach comes first")
 				other.Want("it can reattach", "detach ~routed-link-lost")
 				other.WantIdle("it stays connected")
 
@@ -131,6 +139,31 @@ func TestJMSRoute_Recovery(t *testing.T) {
 	}
 }
 
+// Without a close frame, Qpid JMS keeps waiting for the outcome of this message, and closing its producer can hang.
+func TestJMSRoute_BrokerLostDuringSend(t *testing.T) {
+	overRoutedPaths(t, func(_ *testing.T, first, last *bubble.Router) {
+		jms, broker := jmsClient(first, "jms"), jmsBroker(last, "broker")
+		subscribeAt(jms, broker, Sending("s", 0, "orders")).says(Flow(0, 0, 10))
+		jms.Want("", "flow")
+		jms.Write(With(Transfer(0, 0), Text("invoice")))
+		broker.Want("", "transfer")
+		broker.Drop()
+		wantForcedClose(jms, "the message has no outcome")
+	})
+}
+
+func TestShutdown_QpidJMSGetsAClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{})
+		jms, nms := jmsClient(r, "jms"), nmsClient(r)
+		r.Stop()
+		time.Sleep(time.Second)
+		wantForcedClose(jms, "a send may be in flight")
+		nms.WantEnd("other libraries reconnect sooner without a close")
+		r.Ended()
+	})
+}
+
 func TestJMSRoute_PathLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := routedPath(t)
@@ -139,7 +172,7 @@ func TestJMSRoute_PathLost(t *testing.T) {
 		for _, c := range path[2].Inside().All() {
 			c.Driver.Abort()
 		}
-		jms.WantEnd("a router in transit is lost")
+		wantForcedClose(jms, "a router in transit is lost")
 		broker.Want("the subscription stays", "detach !closed")
 	})
 }
@@ -180,7 +213,7 @@ func TestJMSRoute_DetachWaitsForBroker(t *testing.T) {
 		jms.Write(Detach(0, false))
 		broker.Want("", "detach")
 		broker.Drop()
-		jms.WantEnd("the broker is lost before its answer")
+		wantForcedClose(jms, "the broker is lost before its answer")
 	})
 }
 

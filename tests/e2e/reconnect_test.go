@@ -50,7 +50,7 @@ func TestReconnect_ReattachKeepsOtherAddresses(t *testing.T) {
 					m.drain([]any{"news"})
 					worker.WantAnything()
 					m.step("switch", "news")
-					wantHangUp(worker)
+					wantForcedClose(worker, "the address has changed")
 					m.step("resume", "news")
 				})
 			}))

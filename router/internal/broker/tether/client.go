@@ -43,7 +43,7 @@ func Local(conn *transport.Conn, name, tenant string) *Client {
 	context.AfterFunc(c.life, func() {
 		open := false
 		conn.Do(func(conn *transport.Conn) { open = conn.Opened() })
-		if open { // libraries reconnect soonest if there is no close frame
+		if open {
 			conn.Do(links.ExpectReconnect)
 			conn.Owner().(interface{ HangUp(*amqp.Error) }).HangUp(
 				amqp.Errorf(amqp.CondConnectionForced, "the client's connection to the broker was lost"))

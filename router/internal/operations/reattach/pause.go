@@ -165,7 +165,7 @@ func ofApplication(l link) bool {
 	return !l.Conn().Quirks().Command
 }
 
-// hangUp ends the connection of l without a close frame, after which libraries reconnect soonest.
+// hangUp ends the connection of l in the way after which its library reconnects soonest.
 func hangUp(l link) {
 	l.Conn().Do(links.ExpectReconnect)
 	l.Conn().Owner().(interface{ HangUp(*amqp.Error) }).HangUp(

@@ -80,11 +80,18 @@ func (s *Session) handleAttach(f *frames.Attach, bytes int, malformed error) err
 // flow that has come for the link meanwhile.
 //
 // The link is taken in any case. It is gone at once where the peer has taken its
-// attach back, and where the reply does not fit into the peer's frames.
+// attach back, where the reply does not fit into the peer's frames, and where it
+// lacks the shared subscriptions that an early answer has offered.
 func (e *Endpoint) Accept(l Link, reply *frames.Attach) {
 	l.Bind(e)
 	if e.state != attachReceived {
 		l.Gone(true)
+		return
+	}
+	if e.lacksPromisedSharing(reply) {
+		durable := e.request.attach.Source.Outlives()
+		e.Refuse(errNoSharedSubs)
+		l.Gone(!durable) // closing would delete the subscription and its messages
 		return
 	}
 	c := e.session.conn

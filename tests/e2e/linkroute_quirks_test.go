@@ -55,33 +55,106 @@ func TestLinkRoute_ClientRecovery(t *testing.T) {
 	})(t)
 }
 
-func TestLinkRoute_NMSSharesASubscription(t *testing.T) {
-	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
-		attach := func() *amqptest.Peer {
-			app, a := nmsClient(first), amqptest.Receiving("sub|volatile1", 0, "orders")
-			a.Source.Capabilities = []amqp.Symbol{"topic", "shared"}
-			app.Write(a)
-			time.Sleep(time.Second)
-			app.WantIdle("only the broker knows whether it shares subscriptions")
-			return app
-		}
-		wantOffer := func(app *amqptest.Peer) {
-			t.Helper()
-			var answer frames.Attach
-			app.Want("", "attach").Decode(&answer)
-			if !slices.Contains(answer.OfferedCapabilities, "SHARED-SUBS") {
-				t.Errorf("the client is offered %v", answer.OfferedCapabilities)
-			}
-		}
-		app := attach()
-		time.Sleep(10 * time.Second)
-		wantOffer(app)
-		app.Want("no detach follows", "close")
+// shareDuringOutage attaches a shared consumer as NMS does, and expects the answer although no broker is connected.
+func shareDuringOutage(r *bubble.Router, a *frames.Attach) *amqptest.Peer {
+	app := nmsClient(r)
+	app.T.Helper()
+	app.Write(a, amqptest.Flow(0, 0, 7))
+	time.Sleep(time.Second)
+	var answer frames.Attach
+	app.Want("NMS cannot restore a consumer that is answered late", "attach").Decode(&answer)
+	if !slices.Contains(answer.OfferedCapabilities, "SHARED-SUBS") {
+		app.T.Errorf("the client is offered %v", answer.OfferedCapabilities)
+	}
+	return app
+}
 
-		app = attach()
-		nextLink(jmsBroker(last, "broker")).accept()
-		wantOffer(app)
+// plainBroker is like jmsBroker, but offers nothing in its open.
+func plainBroker(r *bubble.Router, id string) *amqptest.Peer {
+	p := r.DialBroker()
+	p.Handshake(amqptest.Open(id))
+	time.Sleep(3 * time.Second)
+	return p
+}
+
+func TestLinkRoute_NMSSharesASubscription(t *testing.T) {
+	for name, c := range map[string]struct {
+		connect func(*bubble.Router, string) *amqptest.Peer
+		onLink  []amqp.Symbol
+	}{
+		"offer in the open":   {jmsBroker, nil},
+		"offer in the attach": {plainBroker, []amqp.Symbol{"SHARED-SUBS"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			overRoutedPaths(t, func(_ *testing.T, first, last *bubble.Router) {
+				app := shareDuringOutage(first, durableLink("sub", "topic", "shared"))
+				time.Sleep(10 * time.Second)
+				app.Want("no detach follows", "close")
+
+				app = shareDuringOutage(first, durableLink("sub", "topic", "shared"))
+				l := nextLink(c.connect(last, "broker"))
+				reply := answerTo(&l.asked)
+				reply.OfferedCapabilities = c.onLink
+				l.says(reply)
+				l.peer.Until("the credit has waited", "flow link-credit=7")
+				l.peer.Write(amqptest.Frame{Channel: l.channel, Body: amqptest.Transfer(0, 0), Payload: amqptest.Text("news")})
+				app.Want("no second attach comes first", "transfer")
+			})
+		})
+	}
+}
+
+func TestLinkRoute_BrokerLacksPromisedSharing(t *testing.T) {
+	volatile := amqptest.Receiving("sub|volatile1", 0, "orders")
+	volatile.Source.Capabilities = []amqp.Symbol{"topic", "shared"}
+	for name, c := range map[string]struct {
+		attach   *frames.Attach
+		atBroker string
+	}{
+		"durable":  {durableLink("sub", "topic", "shared"), "detach !closed"},
+		"volatile": {volatile, "detach closed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			overRoutedPaths(t, func(_ *testing.T, first, last *bubble.Router) {
+				app := shareDuringOutage(first, c.attach)
+				l := nextLink(plainBroker(last, "broker")).accept()
+				app.Want("the offer is taken back", "detach closed ~amqp:not-implemented ~SHARED-SUBS")
+				app.WantIdle("the client stays connected")
+				l.peer.Want("the broker gets no credit, and keeps a durable subscription", c.atBroker)
+			})
+		})
+	}
+}
+
+// The router takes back only what it has offered itself.
+func TestLinkRoute_NothingPromised(t *testing.T) {
+	overRoutedPaths(t, func(_ *testing.T, first, last *bubble.Router) {
+		shared := durableLink("sub", "topic", "shared")
+		jms := jmsClient(first, "jms")
+		jms.Write(shared)
+		time.Sleep(time.Second)
+		jms.WantIdle("Qpid JMS waits for the broker's answer")
+		broker := plainBroker(last, "broker")
+		nextLink(broker).accept()
+		jms.Want("", "attach !offered-capabilities")
+		jms.WantIdle("the client decides")
+
+		nms := nmsClient(first)
+		subscribeAt(nms, broker, shared)
+		nms.WantIdle("so does NMS while the broker is connected")
 	})
+}
+
+func TestLinkRoute_NMSWaitsForADynamicNode(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{LinkRoutes: orders})
+		app, a := nmsClient(r), amqptest.Receiving("temporary", 0, "")
+		node := encoding.Map{{Key: amqp.Symbol("x-opt-qd.address"), Value: "orders"}}
+		a.Source.Dynamic, a.Source.DynamicNodeProperties = true, orPanic(encoding.AppendAny(nil, node))
+		app.Write(a)
+		time.Sleep(time.Second)
+		app.WantIdle("only the broker can name the node")
+	})(t)
 }
 
 func TestLinkRoute_NMSUnsubscribesDuringAnOutage(t *testing.T) {

@@ -10,7 +10,8 @@ import (
 // addresses therefore report their bottlenecks to the link, which shows them in transport.FlowStatus. The reports are only
 // diagnostic, and expire unless they are renewed.
 
-// bottleneckReportTTL is how long a report stays valid, in nanoseconds. Addresses renew their reports every second.
+// bottleneckReportTTL is how long a report stays valid, in nanoseconds. An address renews a bottleneck in each sweep,
+// once a second, but reports starvation only when a message arrives.
 const bottleneckReportTTL = int64(1500 * time.Millisecond)
 
 // NoteBottleneck records that b limits the messages of this egress queue (Outlet), which must lead to a Hop (a next-hop

@@ -23,6 +23,7 @@ func TestClosestWorkQueue(t *testing.T) {
 		"Rollback":     jobsStayAfterARollback,
 		"AllFail":      jobsGoToTheNextSite(deliveryFailed),
 		"AllRelease":   jobsGoToTheNextSite(messaging.Released),
+		"BusyWorkers":  jobLeavesWorkersThatAreNeverAllFree,
 		"TwoSitesFail": jobsPassTwoFailingSites,
 	}
 	for _, mesh := range []struct {
@@ -104,6 +105,20 @@ func jobsGoToTheNextSite(outcome messaging.DeliveryState) closestScenario {
 		f.wantDoneOnce(all)
 		f.wantIdle(distant)
 	}
+}
+
+// Three near workers have long jobs and a backlog, so no single round reaches them all. Each of them fails one job.
+func jobLeavesWorkersThatAreNeverAllFree(f *fixture, near, middle site) {
+	standby := f.worker(middle, f.source, 1, 0)
+	for i := range 3 {
+		f.failingWorker(near, 1, deliveryFailed, isPoison).jobTime = time.Duration(23+7*i) * time.Second
+	}
+	s := f.newSender()
+	job := f.send(s, 1, 100, poisonous)
+	f.send(s, 150, 100, traits{})
+	f.await(20*time.Minute, "the standby's turn", func() bool { return job.in(f.messages)[0].hasOutcome })
+	f.wantDoneOnce(job)
+	f.wantReceived(standby, job)
 }
 
 func jobsPassTwoFailingSites(f *fixture, near, middle site) {

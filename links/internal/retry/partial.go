@@ -65,5 +65,16 @@ func (p *PartialRounds) Add(missed Missed, refuser uint64, seen bool) (complete 
 	return p.missed == nil
 }
 
+// IsEmpty reports whether no partial round has been recorded since the last Restart.
+func (p *PartialRounds) IsEmpty() bool { return p.missed == nil }
+
+// Lacks reports whether the rounds have yet to reach a worker, or some worker behind a router.
+func (p *PartialRounds) Lacks(name string) bool {
+	return p.IsEmpty() || p.missed.intersect(Missed{name}) != nil
+}
+
+// Equal reports whether the rounds of two jobs have missed the same workers.
+func (p *PartialRounds) Equal(other *PartialRounds) bool { return slices.Equal(p.missed, other.missed) }
+
 // Restart forgets the missed workers. It is called when a round, or a series of partial rounds, has reached every worker.
 func (p *PartialRounds) Restart() { p.missed = nil }

@@ -44,6 +44,16 @@ func (p Principal) Manage() Verdict {
 	return p.Decide(Send, address.Management)
 }
 
+// ManagementReach reports whether p can query its own router, and whether it can also query every other router, without
+// any link being refused. A client needs a link for each router.
+func (p Principal) ManagementReach() (own, others bool) {
+	if p.Tenant != "" || p.Manage().Err != nil || p.linkLimit(true) == 0 || p.linkLimit(false) == 0 {
+		return false, false
+	}
+	mayAsk := func(router string) bool { return p.Decide(Send, router+address.Management).Err == nil }
+	return true, p.linkLimit(true) == unbounded && mayAsk("_topo/0/any/") && mayAsk("_edge/any/")
+}
+
 func (p Principal) linkLimit(sends bool) int {
 	switch {
 	case p.Rights == nil:

@@ -71,13 +71,6 @@ func (in *Inbox) Receive(ctx context.Context, receiver *goamqp.Receiver) (*goamq
 	}
 }
 
-// Discard forgets the messages that have not been received. Call it before a new receiver replaces a closed one.
-func (in *Inbox) Discard() {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	in.deliveries = nil
-}
-
 func (in *Inbox) push(d delivery) {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -1,13 +1,13 @@
 package messagecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os/signal"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -17,7 +17,6 @@ import (
 
 	"sluice/cmd/internal/client"
 	"sluice/cmd/internal/command"
-	"sluice/cmd/internal/management"
 )
 
 // Send returns the command "sluice send".
@@ -77,13 +76,13 @@ func send(c *cli.Context) error {
 	defer stop()
 	s := &sending{template: t, count: count, limit: newLimit(c.Float64("rate")), outstanding: newOutstanding(c.Int("window")),
 		presettled: c.Bool("presettled"), timeout: c.Duration("timeout"), reporter: newReporter(c, "sent")}
-	opts.Meter, opts.Inbox = &s.meter, management.NewInbox()
+	opts.Meter = &s.meter
 	conn, err := client.Dial(ctx, opts)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	s.diagnose = func() string { return diagnose(ctx, conn, opts.Inbox, s.address) }
+	s.diagnoser = newDiagnoser(conn, opts)
 	return s.run(ctx, conn, address)
 }
 
@@ -100,11 +99,9 @@ type sending struct {
 	timeout    time.Duration // 0: none
 	reporter   *reporter
 	address    string
-	diagnose   func() string // the routers' explanation of a stall, or ""; nil if they cannot be asked
+	diagnoser  *diagnoser  // nil if the peer cannot be asked
+	timedOut   chan string // gets the diagnosis when the timeout has expired
 	*outstanding
-
-	asking       sync.Mutex             // the connection serves one diagnosis at a time
-	timeoutCause atomic.Pointer[string] // the diagnosis when the timeout expired
 
 	meter    client.Meter
 	writing  atomic.Uint64 // bytes that had left when the message began that is sent now
@@ -123,13 +120,18 @@ func (s *sending) run(ctx context.Context, conn *goamqp.Conn, address string) er
 	}
 	s.reporter.start, s.reporter.total = time.Now(), uint64(max(s.count, 0))
 	s.address = orTo(address, s.template.standard.To)
-	stopProgress := s.reporter.follow(ctx, s.waiting)
+	stopProgress := s.reporter.follow(ctx, s.explain(ctx))
 	defer stopProgress()
 
+	interrupted := ctx
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	if s.timeout > 0 {
-		go s.watchdog(ctx, cancel)
+		s.timedOut = make(chan string, 1)
+		go watch(ctx, s.timeout, s.moved, func() {
+			cancel(errTimeout)
+			s.timedOut <- s.diagnoser.cause(interrupted, s.address) // while the link is still attached
+		})
 	}
 	returned := closeIfStuck(ctx, conn)
 	sendErr := s.send(ctx, conn, sender)
@@ -156,14 +158,6 @@ func orTo(address string, to *string) string {
 }
 
 var errTimeout = errors.New("timeout")
-
-// watchdog cancels when nothing was sent or settled for the timeout.
-func (s *sending) watchdog(ctx context.Context, cancel context.CancelCauseFunc) {
-	watch(ctx, s.timeout, s.moved, func() {
-		s.timeoutCause.Store(new(s.cause())) // while the connection is still open
-		cancel(errTimeout)
-	})
-}
 
 func (s *sending) send(ctx context.Context, conn *goamqp.Conn, sender *goamqp.Sender) error {
 	for n := 0; n != s.count; n++ {
@@ -255,13 +249,21 @@ func (s *sending) idle() bool {
 	return open == 0 && s.template.lines != nil && s.template.lines.await.Load()
 }
 
+// explain returns the function that describes a stall: by the routers' diagnosis if they have one, and otherwise by waiting.
+func (s *sending) explain(ctx context.Context) func() string {
+	return func() string {
+		own := s.waiting()
+		if own == "" {
+			return ""
+		}
+		return cmp.Or(s.diagnoser.cause(ctx, s.address), own)
+	}
+}
+
 // waiting says what is waited for; nothing if that is the next line.
 func (s *sending) waiting() string {
 	if s.idle() {
 		return ""
-	}
-	if cause := s.cause(); cause != "" {
-		return cause
 	}
 	open, since := s.oldest()
 	switch n := s.under(); {
@@ -274,16 +276,6 @@ func (s *sending) waiting() string {
 	return fmt.Sprintf("no receiver takes messages from %q now", s.address)
 }
 
-// cause returns the problem that the routers report for the address, or "".
-func (s *sending) cause() string {
-	if s.diagnose == nil {
-		return ""
-	}
-	s.asking.Lock()
-	defer s.asking.Unlock()
-	return s.diagnose()
-}
-
 // progress says how far a run came that did not come to its end.
 func (s *sending) progress() string {
 	n := s.reporter.messages.Load()
@@ -291,21 +283,15 @@ func (s *sending) progress() string {
 	if s.presettled {
 		text = s.of(n) + " sent"
 	}
-	cause := s.timeoutCause.Load()
-	diagnosed := cause != nil && *cause != ""
 	switch under := s.under(); {
 	case under > 0:
 		text += fmt.Sprintf("; the next one is only partly sent (%s)", humanBytes(float64(under)))
 	case s.outcomes[outcomeUnknown] > 0:
 		text += "; " + command.PluralOf(int(s.outcomes[outcomeUnknown]), "more was", "more were") + " sent, and may have been processed"
-	case s.noCredit && diagnosed:
 	case s.noCredit && n == 0:
 		return fmt.Sprintf("%s sent; no receiver takes messages from %q", s.of(0), s.address)
 	case s.noCredit:
 		text += fmt.Sprintf("; no receiver takes more messages from %q", s.address)
-	}
-	if diagnosed {
-		text += ". " + *cause
 	}
 	return text
 }
@@ -322,6 +308,10 @@ func (s *sending) of(n uint64) string {
 func (s *sending) verdict(ctx context.Context, err error) error {
 	switch {
 	case context.Cause(ctx) == errTimeout:
+		if cause := <-s.timedOut; cause != "" {
+			s.noCredit = false // the cause replaces the guess that there is no receiver
+			return command.Messagesf("no progress for %v: %s. %s", s.timeout, s.progress(), cause)
+		}
 		return command.Messagesf("no progress for %v: %s", s.timeout, s.progress())
 	case ctx.Err() != nil && err != nil:
 		return command.Messagesf("interrupted: %s", s.progress())

@@ -57,6 +57,21 @@ func (g *Guest) Terms() Terms {
 	return g.terms
 }
 
+// NearLimit reports whether more than half of any connection limit that applies to the guest is in use.
+func (g *Guest) NearLimit() bool {
+	k := g.keeper
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if 2*int64(k.Current.Load()) > k.most.Load() {
+		return true
+	}
+	v, d := g.visits, k.rules.Decide(g.Caller)
+	if v == nil || d.group == nil {
+		return false
+	}
+	return 2*v.current > d.vhost.MaxConnections || 2*v.perUser[g.User] > d.PerUser() || 2*v.perHost[g.Host.String()] > d.PerHost()
+}
+
 // Visits are what a vhost has seen.
 type Visits struct {
 	Approved, Denied                                       uint64

@@ -1,24 +1,21 @@
 package server
 
 import (
-	"sluice/router/access"
-	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/internal/base/wire"
 )
 
-// managementScope returns the value of wire.PropManagement for a connection that has been admitted, or "" to omit it.
+// managementScope returns the value of wire.PropManagement for a connection that has been admitted, or "" to omit it. A tool
+// asks on a second connection, so the policy must have room for that.
 func (s *Server) managementScope(c *connection) string {
-	p := c.Handler.Principal()
-	if !c.In || c.Role != config.RoleNormal || p.Tenant != "" || p.Manage().Err != nil {
+	if !c.In || c.Role != config.RoleNormal {
 		return ""
 	}
-	for _, other := range []string{"_topo/0/any/", "_edge/any/"} {
-		if p.Decide(access.Send, other+address.Management).Err != nil {
-			return wire.ManagesRouter
-		}
-	}
-	if s.Uplinks != nil && !s.Uplinks.MayManage() {
+	own, others := c.Handler.Principal().ManagementReach()
+	switch {
+	case !own || c.guest != nil && c.guest.NearLimit():
+		return ""
+	case !others || s.Uplinks != nil && !s.Uplinks.MayManage():
 		return wire.ManagesRouter
 	}
 	return wire.ManagesMesh

@@ -29,12 +29,12 @@ func deadLetterWarnings(dir enroll.Dir, c *config.Config) (warnings []string) {
 		return nil
 	}
 	sections := new(address.Tree[*config.Address])
-	var queues []*config.Address
+	queues := make(map[*config.Address][]string) // each with the words of its pattern
 	for i := range c.Addresses {
 		a := &c.Addresses[i]
 		sections.Insert(a.Match, a)
 		if a.DeadLetterAddress != "" {
-			queues = append(queues, a)
+			queues[a] = words(strings.TrimSuffix(a.Match.String(), address.AnyTokens))
 		}
 	}
 	sites := make(map[string][]string) // by the rest of the warning
@@ -46,13 +46,16 @@ func deadLetterWarnings(dir enroll.Dir, c *config.Config) (warnings []string) {
 		site := access.Principal{User: caller.User, Rights: d.Rights(&caller)}
 		maySend := func(name string) bool { return site.Decide(access.Send, name).Err == nil }
 		targets := targetsOf(c, d, caller.User)
-		for _, queue := range queues {
+		for queue, pattern := range queues {
 			isJob := func(name string) bool {
 				section, _ := sections.Match(name)
 				return section == queue && maySend(name)
 			}
+			if !slices.ContainsFunc(sampleNames(pattern, targets), isJob) {
+				continue
+			}
 			dead, _ := deadletter.Target(queue.DeadLetterAddress, "")
-			if !slices.ContainsFunc(sampleNames(queue.Match, targets), isJob) || maySend(dead.Text) {
+			if maySend(dead.Text) {
 				continue
 			}
 			text := fmt.Sprintf("may send to the work queue %s, but not to its dead-letter address; add %q to the targets of group %q",
@@ -98,19 +101,34 @@ func words(name string) []string {
 	return strings.FieldsFunc(name, func(r rune) bool { return r == '/' || r == '.' })
 }
 
+var wildcardsToWords = strings.NewReplacer("*", "x", "#", "x")
+
+func isWord(list []string, i int) bool { return i < len(list) && !strings.ContainsAny(list[i], "*#") }
+
+// beginDifferently reports whether two patterns differ before the first wildcard of either, and so share no name.
+func beginDifferently(a, b []string) bool {
+	for i := 0; isWord(a, i) && isWord(b, i); i++ {
+		if a[i] != b[i] {
+			return true
+		}
+	}
+	return false
+}
+
 // sampleNames returns names that may match both a section's pattern and one of some targets, which can have wildcards
 // too. Each takes its words from whichever of the two has no wildcard at that position. The caller tests the results.
-func sampleNames(pattern address.Pattern, targets [][]string) (names []string) {
-	own := words(strings.TrimSuffix(pattern.String(), address.AnyTokens))
-	isWord := func(list []string, i int) bool { return i < len(list) && !strings.ContainsAny(list[i], "*#") }
+func sampleNames(own []string, targets [][]string) (names []string) {
 	for _, target := range targets {
+		if beginDifferently(own, target) {
+			continue
+		}
 		name := make([]string, max(len(own), len(target)))
 		for i := range name {
 			switch {
 			case isWord(own, i):
 				name[i] = own[i]
 			case i < len(target):
-				name[i] = strings.NewReplacer("*", "x", "#", "x").Replace(target[i])
+				name[i] = wildcardsToWords.Replace(target[i])
 			default:
 				name[i] = "x"
 			}

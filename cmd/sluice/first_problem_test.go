@@ -51,6 +51,14 @@ var incidents = []incident{
 		single: `failing-messages: Messages to "jobs" keep failing`, mesh: `failing-messages: Messages to "jobs" keep failing`,
 	},
 	{
+		name: "slow workers, and a failing one", before: func(p *plant) {
+			for i := range 5 {
+				p.work(2*time.Second, i == 0)
+			}
+		},
+		single: `slow-subscriber: Workers of "jobs" do not keep up`, mesh: `slow-subscriber: Workers of "jobs" do not keep up`,
+	},
+	{
 		name: "hung worker", before: func(p *plant) { p.work(time.Hour, false) },
 		single: `stuck-receiver: Stuck receiver on "jobs"`, mesh: `stuck-receiver: Stuck receiver on "jobs"`,
 	},
@@ -186,20 +194,32 @@ func TestForbiddenAddressAtASite(t *testing.T) {
 					t.Fatalf("the site reports %q", list[0].Text)
 				}
 			}
+			time.Sleep(20 * time.Second)
+			if got := p.problems("E"); len(got) == 0 || got[0].Heading != `No receiver for "jobs"` {
+				t.Errorf("stat lists %q, want the absent worker first", got)
+			}
 		})
 	})
 }
 
-// A waiting sender asks only for what it may, or its questions would become a problem of their own.
+// A waiting sender asks only for what it may, or its questions would become a problem of their own. Nor do they count as
+// its progress.
 func TestSendCausesNoRefusals(t *testing.T) {
 	startSignalHandling()
-	for name, mesh := range map[string]bool{"confined client": false, "confined site": true} {
-		t.Run(name, func(t *testing.T) {
+	for _, row := range []struct {
+		denied          string
+		mesh, diagnosed bool
+	}{
+		{"", true, true}, {"management", false, false}, {"management", true, true},
+		{"a second connection", false, false}, {"a second session", false, true}, {"receivers", false, false},
+	} {
+		t.Run(fmt.Sprint(row.denied, "/", row.mesh), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newPlant(t, mesh, "management")
+				p := newPlant(t, row.mesh, row.denied)
 				defer p.close()
-				_, said := p.sluice(p.producerAt, "send", "jobs", "x", "--timeout", "30")
-				if diagnosed := strings.Contains(said, `No receiver for "jobs"`); diagnosed != mesh {
+				defer time.AfterFunc(140*time.Second, p.stop).Stop()
+				_, said := p.sluice(p.producerAt, "send", "jobs", "x", "--timeout", "120")
+				if !strings.Contains(said, "no progress for 2m0s") || strings.Contains(said, `No receiver for "jobs"`) != row.diagnosed {
 					t.Errorf("send says %q", said)
 				}
 				if rows := p.mesh.Router("A").Inside().Refusals(); len(rows) > 0 {
@@ -288,7 +308,7 @@ func newPlant(t *testing.T, mesh bool, denied string) *plant {
 	return p
 }
 
-// policyWithout returns a policy that allows everything except "jobs" as a source or a target, its dead letters, or management.
+// policyWithout returns a policy that allows everything except one thing. "sources" and "targets" mean the address "jobs".
 func policyWithout(denied string) []config.Vhost {
 	g := config.Group{
 		Name: "all", Users: []string{"*"}, RemoteHosts: []string{"*"}, PerUser: -1, PerHost: -1, Sources: []string{"*"}, Targets: []string{"*"},
@@ -303,6 +323,12 @@ func policyWithout(denied string) []config.Vhost {
 		g.Targets = []string{"_*", "$management"}
 	case "dead letters":
 		g.Targets = []string{"_*", "$management", "jobs"}
+	case "a second connection":
+		g.PerUser = 1
+	case "a second session":
+		g.MaxSessions = 1
+	case "receivers":
+		g.MaxReceivers = 0
 	case "management":
 		g.Targets = []string{"_topo/*", "jobs"}
 	}

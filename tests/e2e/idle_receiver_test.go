@@ -84,6 +84,18 @@ func TestIdleReceiver_IsNamedIfItHeldMessages(t *testing.T) {
 		l.client.Until("", "close")
 		wantNoProblem(t, r, measure.IdleReceiver)
 	}))
+	t.Run("durable subscriber on a link route", bubbles(func(t *testing.T) {
+		o := o
+		o.Configure = func(c *config.Config) { c.Router.AllowResumableLinkRoute = true }
+		r, attach := bubble.New(t, o), amqptest.Receiving("in", 0, "orders")
+		attach.Source.Capabilities, attach.Source.ExpiryPolicy = []amqp.Symbol{"topic"}, "never"
+		l := route(r, jmsBroker(r, "broker"), attach)
+		l.client.Write(amqptest.Flow(0, 0, 1))
+		l.broker.Until("", "flow link-credit=1")
+		l.sends(amqptest.Transfer(0, 0), amqptest.Text("news"))
+		wait(20)
+		wantProblem(t, r, measure.IdleReceiver, `"orders"`)
+	}))
 	t.Run("link route", bubbles(func(t *testing.T) {
 		r := bubble.New(t, o)
 		l := route(r, jmsBroker(r, "broker"), amqptest.Receiving("in", 0, "orders"))

@@ -11,8 +11,8 @@ import (
 // rootCauses removes the problems that repeat the cause of an earlier one, or that another problem explains. The console
 // has the same rules (problems.js).
 //
-// A router that holds messages is no repetition, since its restart would discard them. If those messages have no receiver,
-// it is listed even when another problem explains that, but after it.
+// A router that holds messages is no repetition, since its restart would discard them. A missing receiver is listed even
+// when another problem may explain it, but after that problem.
 func rootCauses(problems []*item) (roots []*item) {
 	explained, listed := make(map[string]bool), make(map[string]bool)
 	for _, i := range problems {
@@ -22,17 +22,15 @@ func rootCauses(problems []*item) (roots []*item) {
 	}
 	var effects []*item
 	for _, i := range problems {
-		switch p := i.problem; {
-		case p.cause == "":
+		p := i.problem
+		switch {
+		case p.cause != "" && listed[p.cause] && p.waiting == 0:
+		case !explained[p.cause]:
 			roots = append(roots, i)
-		case explained[p.cause]:
-			if p.waiting > 0 && p.kind == measure.NoReceivers {
-				effects = append(effects, i)
-			}
-		case !listed[p.cause] || p.waiting > 0:
-			listed[p.cause] = true
-			roots = append(roots, i)
+		case p.kind == measure.NoReceivers:
+			effects = append(effects, i)
 		}
+		listed[p.cause] = true
 	}
 	return append(roots, effects...)
 }

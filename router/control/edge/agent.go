@@ -39,7 +39,7 @@ type Agent struct {
 	local map[near]use // who is here, since it was last looked at
 	next  []func()     // see catchUp
 
-	refusals map[uplink.Proxy]string // reasons, from the active uplink
+	refusals map[uplink.Proxy]Refusal // from the active uplink
 
 	// Owned by Run.
 	engine  *Engine
@@ -74,7 +74,7 @@ func NewAgent(shared *uplink.Shared, log zerolog.Logger) *Agent {
 		log:      log,
 		wake:     make(chan struct{}, 1),
 		local:    make(map[near]use),
-		refusals: make(map[uplink.Proxy]string),
+		refusals: make(map[uplink.Proxy]Refusal),
 		engine:   NewEngine(time.Now()),
 		uplinks:  make(map[uint64]*uplink.Uplink),
 	}

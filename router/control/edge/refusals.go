@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"sluice/amqp"
 	"sluice/router/uplink"
@@ -13,13 +14,15 @@ import (
 type Refusal struct {
 	uplink.Proxy
 	Reason string
+	// Forbidden is when the policy first refused the link. It is zero for any other reason, such as a limit.
+	Forbidden time.Time
 }
 
 // Refusals returns the refused proxies of the active uplink, sorted by address.
 func (a *Agent) Refusals() (list []Refusal) {
 	a.mu.Lock()
-	for p, reason := range a.refusals {
-		list = append(list, Refusal{p, reason})
+	for _, r := range a.refusals {
+		list = append(list, r)
 	}
 	a.mu.Unlock()
 	slices.SortFunc(list, func(a, b Refusal) int { return cmp.Compare(a.Key, b.Key) })
@@ -40,7 +43,11 @@ func (a *Agent) trackRefusal(n news) {
 	switch ev := event.(type) {
 	case Lost:
 		if s := a.engine.proxy(ev.Uplink, ev.Proxy); s != nil && s.here[ev.Proxy.Direction] && n.refusal != nil {
-			a.refusals[ev.Proxy] = reason(n.refusal)
+			r := Refusal{Proxy: ev.Proxy, Reason: reason(n.refusal)}
+			if _, byPolicy := n.event.(denied); byPolicy {
+				r.Forbidden = cmp.Or(a.refusals[ev.Proxy].Forbidden, time.Now())
+			}
+			a.refusals[ev.Proxy] = r
 		}
 	case Answered:
 		delete(a.refusals, ev.Proxy)

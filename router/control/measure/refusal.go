@@ -28,7 +28,7 @@ type Refusal struct {
 	Others bool
 
 	Container, Reason string // the last time
-	Receiver          bool   // the last refused link was one on which the peer wanted to receive
+	Receiver          bool   // the last time, the policy did not let the peer receive from Address
 	Count             uint64
 	Since, Last       time.Time
 }

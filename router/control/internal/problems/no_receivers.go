@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"sluice/router/control/internal/refusals"
 	"sluice/router/control/measure"
@@ -11,18 +12,22 @@ import (
 )
 
 // allowTarget is the advice for an address to which an edge router may not send.
-const allowTarget = "If its receivers are at other routers, add it to the targets of this router's user group, " +
-	"or check that group's limits. Otherwise start a receiver here"
+const allowTarget = "If its receivers are at other routers, add it to the targets of this router's user group. " +
+	"Otherwise start a receiver here"
+
+// localReceiverGrace is how long after a forbidden sender its receiver may attach at the same site. The interior router
+// also refuses addresses that are used only within a site, which is no problem.
+const localReceiverGrace = 2 * time.Second
 
 // noReceivers finds the addresses whose senders or messages wait because this router can reach no receiver.
 func noReceivers(s *Snapshot) (list []finding) {
 	wildcards := sync.OnceValue(s.unmatchedWildcards)
 	for i := range s.Blocked {
 		if a := &s.Blocked[i]; !a.Full {
+			target, forbidden := s.RefusedTargets[AddressText(a.Key)]
 			list = append(list, finding{
-				key: a.Key,
-				// An address that is used only within a site is refused too, and its receiver may just be restarting.
-				certain:  s.RefusedTargets[AddressText(a.Key)] != "" && !a.DeliveredHere,
+				key:      a.Key,
+				certain:  forbidden && !a.DeliveredHere && s.Now.Sub(target.Since) >= localReceiverGrace,
 				confirm:  func() bool { return a.waitingSenders() > 0 || a.Waiting > 0 },
 				describe: func() measure.Problem { return s.noReceiver(a, wildcards()) },
 			})
@@ -58,7 +63,10 @@ func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) 
 		p.Text = unknown + "; the address is too long to be announced between routers"
 		p.Advice = fmt.Sprintf("Use an address of at most %d bytes, or attach a receiver to this router. "+
 			"See the addresses", quota.MaxKey-len("M0"))
-	case s.RefusedTargets[p.Name] != "":
+	case s.forbids(p.Name) && a.DeliveredHere: // probably the site's own receiver has stopped
+		p.Text = fmt.Sprintf("%s. It reaches no other site, because %s", unknown, s.uplinkRefusalText(p.Name))
+		p.Advice, p.Cause = allowTarget+". See the addresses", ""
+	case s.forbids(p.Name):
 		p.Heading = fmt.Sprintf("Edge router %s may not send to %q", Short(s.ID), measure.Cut(p.Name, maxHeadingName))
 		p.Text, p.Cause = fmt.Sprintf("%s at router %s, because %s", senders, s.ID, s.uplinkRefusalText(p.Name)), ""
 		p.Advice, p.Command = allowTarget+". See the attempts", s.here("sluice stat log edge:")
@@ -73,10 +81,13 @@ func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) 
 		p.Advice, p.Command = "See why its connectors fail", s.here(seeConnectors)
 		p.Waiting = 0 // the problem no-uplink counts them
 	case refused != nil:
-		p.Heading = fmt.Sprintf("Receiver of %q is refused", measure.Cut(p.Name, maxHeadingName))
+		if !a.DeliveredHere { // otherwise the real receiver may have stopped, and this one be rightly refused
+			p.Heading = fmt.Sprintf("Receiver of %q is refused", measure.Cut(p.Name, maxHeadingName))
+		}
 		p.Text = fmt.Sprintf("%s at router %s, which does not let %s receive from %q%s",
 			senders, s.ID, refusedPeer(refused), name, refusalCause(refused))
-		p.Advice = "Add the address to the sources of that user's group, or start another receiver. See who is refused"
+		p.Advice = "If that is the intended receiver, add the address to the sources of its user group. " +
+			"Otherwise start the right one. See who is refused"
 		p.Cause, p.Command = "", s.here(seeRefusals)
 	case s.Directory.Similar(p.Name) != "":
 		p.Advice = didYouMean(s.Directory.Similar(p.Name)) + ". See the addresses"
@@ -84,8 +95,14 @@ func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) 
 	return p
 }
 
+// forbids reports whether this is an edge router that may not send to an address.
+func (s *Snapshot) forbids(name string) bool {
+	_, refused := s.RefusedTargets[name]
+	return refused
+}
+
 func (s *Snapshot) uplinkRefusalText(name string) string {
-	return fmt.Sprintf("the interior router refuses its link to %q: %s", Short(name), errorText(s.RefusedTargets[name]))
+	return fmt.Sprintf("the interior router refuses its link to %q: %s", Short(name), errorText(s.RefusedTargets[name].Reason))
 }
 
 // refusedReceiver returns the recent refusal of a client or edge router that wanted to receive from an address, or nil.

@@ -31,11 +31,12 @@ export async function findProblems(page) {
   // messages is listed all the same. "sluice stat" has the same rules (causes.go).
   const explained = new Set(list.flatMap((p) => (p.explains ?? []).filter((effect) => effect !== p.cause))), listed = new Set();
   page.reports = list.sort((a, b) => b.critical - a.critical || rank(a) - rank(b) || (b.waiting ?? 0) - (a.waiting ?? 0) || a.since - b.since);
-  const roots = list.filter((p) => {
+  const distinct = list.filter((p) => {
     if (p.kind === "silent-router") return !lost.has(p.router.id);
-    return cause(p) == null || (!explained.has(cause(p)) && (!listed.has(cause(p)) || p.waiting > 0) && listed.add(cause(p)));
+    return cause(p) == null || ((!listed.has(cause(p)) || p.waiting > 0) && listed.add(cause(p)));
   });
-  page.problems = [...roots, ...list.filter((p) => explained.has(cause(p)) && p.waiting > 0 && p.kind === "no-receivers")];
+  const effects = distinct.filter((p) => explained.has(cause(p)) && p.kind === "no-receivers");
+  page.problems = [...distinct.filter((p) => !explained.has(cause(p))), ...effects];
 }
 
 /** The most problems of one kind or cause that get an entry each. "sluice stat" has the same rules (fold.go). */

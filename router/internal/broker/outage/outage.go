@@ -14,14 +14,15 @@ const (
 	timeout = 10 * time.Second
 )
 
-// A Wait is the attempts to attach one link. The zero value has not begun. It is guarded by the lock of the client's connection.
+// A Wait tracks the repeated attempts to attach one link. The zero value is a wait that has not begun. It is guarded by the
+// lock of the client's connection.
 type Wait struct {
-	began time.Time
-	last  *amqp.Error
+	began time.Time   // when the first attempt was refused
+	last  *amqp.Error // the latest refusal; nil unless the wait has begun
 	timer transport.Timer
 }
 
-// Retry notes a refusal, and calls next when another attempt is due.
+// Retry records a refusal, and schedules a call of next after retryInterval.
 func (w *Wait) Retry(conn *transport.Conn, refusal *amqp.Error, next func()) {
 	if !w.Begun() {
 		w.began = time.Now()
@@ -30,10 +31,10 @@ func (w *Wait) Retry(conn *transport.Conn, refusal *amqp.Error, next func()) {
 	w.timer.Set(conn, retryInterval, next)
 }
 
-// Pending reports whether that call is yet to come.
+// Pending reports whether the call that Retry has scheduled is still to come.
 func (w *Wait) Pending() bool { return w.timer.Running() }
 
-// End cancels it, and forgets the refusals.
+// End cancels the scheduled call, and forgets the refusals.
 func (w *Wait) End() {
 	w.timer.Stop()
 	w.last = nil
@@ -42,13 +43,13 @@ func (w *Wait) End() {
 // Begun reports whether an attempt has been refused.
 func (w *Wait) Begun() bool { return w.last != nil }
 
-// Refusal is the latest one.
+// Refusal returns the latest refusal, or nil if the wait has not begun.
 func (w *Wait) Refusal() *amqp.Error { return w.last }
 
 // Exceeds reports whether the first refusal was at least d ago.
 func (w *Wait) Exceeds(d time.Duration) bool { return w.Begun() && time.Since(w.began) >= d }
 
-// Expired reports whether it is time to Disconnect.
+// Expired reports whether the wait has lasted for timeout, so that it is time to call Disconnect.
 func (w *Wait) Expired() bool { return w.Exceeds(timeout) }
 
 // Disconnect closes the client's connection, so that its library reconnects and tries again.

@@ -12,25 +12,25 @@ import (
 // A Request describes a link that needs a connection.
 type Request struct {
 	Client  *tether.Client // nil for an auto-link
-	Name    string         // of a routed link
+	Name    string         // the name of a routed link at the broker
 	Durable bool           // the link's terminus outlives it
 	Group   any            // links of one group share a session; nil for none
-	// Notify is called when a lease that had to wait has its Result. It must not block or call
-	// the pool.
+	// Notify is called when the Result of a lease that had to wait is available. It must not block or call the pool.
 	Notify func()
 }
 
-// A Lease is a link's place on a connection. Begin, Release, Explain and NameTaken also take nil,
-// for a link on a connection without a pool.
+// A Lease assigns a link to a connection of a pool. It is guarded by the pool's lock. Begin, Release, Explain and NameTaken
+// may be called on a nil Lease, which stands for a link on a connection without a pool.
 type Lease struct {
 	pool     *Pool
 	request  Request
 	member   *member // nil if refused or released
-	reserved bool
+	reserved bool    // the lease counts in member.reserved
 	err      *amqp.Error
 }
 
-// Acquire returns a lease, and whether it has its Result already. It does not block.
+// Acquire returns a lease, and reports whether its Result is already available. If not, q.Notify is called later. Acquire
+// does not block.
 func (p *Pool) Acquire(q Request) (l *Lease, ready bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -87,7 +87,7 @@ func (l *Lease) leaveLocked() {
 	l.member = nil
 }
 
-// Result returns the connection, or why there is none. Both are nil while the lease waits.
+// Result returns the lease's connection, or the reason why there is none. Both are nil while the connection is being dialed.
 func (l *Lease) Result() (*containers.Container, *amqp.Error) {
 	l.pool.mu.Lock()
 	defer l.pool.mu.Unlock()
@@ -97,8 +97,9 @@ func (l *Lease) Result() (*containers.Container, *amqp.Error) {
 	return l.member.container, nil
 }
 
-// Tie reports whether the connection is dedicated, and ties it to the client's if no other link
-// has. It is called under the lock of the connection that the link came from.
+// Tie reports whether the lease's connection is dedicated to one client. For the first link on such a connection, it also
+// ties the connection to the client's, so that either ends with the other. It is called under the lock of the connection
+// that the link came from.
 func (l *Lease) Tie() bool {
 	l.pool.mu.Lock()
 	m := l.member
@@ -145,8 +146,8 @@ func leastUsed(c *transport.Conn) (best *transport.Session) {
 	return best
 }
 
-// NameTaken reports whether another shared connection has a link of this name. They have one
-// container-id, so the broker might take the new link for a replacement (§2.6.1).
+// NameTaken reports whether the link is on a shared connection, and another shared connection has a link of the same name.
+// The connections normally have the same container-id, so the broker might take the new link for a replacement (§2.6.1).
 func (l *Lease) NameTaken() bool {
 	if l == nil {
 		return false

@@ -12,7 +12,7 @@ import (
 	"sluice/router/qd"
 )
 
-// A state is how far a connection of a pool has come.
+// A state is a stage in the life of a pool's connection. The table gives the next state for each event and current state.
 //
 //	                           dialing   open      tied
 //	the broker's open          open      –         –
@@ -22,8 +22,8 @@ import (
 //	primary lost (overflow)    retired   retired   –
 //	the connection has ended   retired   retired   retired, and the client is disconnected
 //
-// Leases wait only in the state dialing, and are placed again when it ends. A dedicated
-// connection that no lease waits for is retired at its open.
+// Leases wait only in the state dialing, and are assigned a connection again when their member leaves that state. A
+// dedicated connection that no lease waits for is retired at its open.
 type state uint8
 
 const (
@@ -39,11 +39,11 @@ type member struct {
 	owner     string // client ID of a dedicated connection
 	container *containers.Container
 	openedAt  time.Time
-	limit     int    // of sessions; that of the primary while dialing
-	limitName string // the setting that determines it
+	limit     int    // maximum number of sessions; while dialing, the primary's limit is assumed
+	limitName string // the setting that determines limit, for error texts
 	reserved  int    // sessions that leases have yet to begin
 	leases    int
-	holds     map[any]int // leases by clientName, linkName and group
+	holds     map[any]int // number of leases for each clientName, linkName and Request.Group
 	waiting   []*Lease
 
 	life context.Context // done when the connection is lost or no longer wanted
@@ -61,7 +61,7 @@ func newMember() *member {
 	return m
 }
 
-// open is called under the lock of c.
+// open records that the connection c has opened, and determines its session limit. It is called under the lock of c.
 func (m *member) open(c *containers.Container) {
 	m.state, m.container, m.openedAt = open, c, time.Now()
 	local, remote := c.Conn.Config().ChannelMax, c.Conn.Remote().ChannelMax
@@ -89,7 +89,7 @@ func (p *Pool) dialLocked(owner, name string) (*member, *amqp.Error) {
 	return m, nil
 }
 
-// run serves a connection and closes it when it is no longer needed.
+// run dials and serves a connection, and closes it when it is no longer needed.
 func (p *Pool) run(ctx context.Context, m *member, dial Dial, name string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -113,7 +113,7 @@ func (p *Pool) run(ctx context.Context, m *member, dial Dial, name string) {
 	p.dialed--
 	err = cmp.Or(err, errors.New("the broker closed it"))
 	switch {
-	case m.owner != "": // what happens to one client's connection must not affect others
+	case m.owner != "": // the failure of one client's connection must not delay dials for other clients
 		p.failWaitingLocked(m, err)
 	case m.state == dialing || m.state == open && time.Since(m.openedAt) < redialDelay:
 		p.dialErr, p.failedAt = err, time.Now()
@@ -132,7 +132,8 @@ func (p *Pool) failWaitingLocked(m *member, err error) {
 	}
 }
 
-// awaitUnused returns when a connection can be closed.
+// awaitUnused returns when the connection of m can be closed. For a dedicated connection it first waits up to drainTimeout
+// for the sessions to end, so that the links of a departed client can deliver its messages.
 func (p *Pool) awaitUnused(ctx context.Context, m *member) {
 	for done := false; !done; {
 		select {
@@ -166,8 +167,8 @@ func (p *Pool) retireLocked(m *member) {
 	p.placeWaitingLocked(m)
 }
 
-// placeWaitingLocked places again the leases that have waited for m: it may have failed, or have
-// a lower limit than assumed.
+// placeWaitingLocked chooses a connection again for each lease that has waited for m, because m may have failed, or may have
+// a lower session limit than was assumed.
 func (p *Pool) placeWaitingLocked(m *member) {
 	waiting := m.waiting
 	m.waiting = nil

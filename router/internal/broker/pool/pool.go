@@ -21,7 +21,8 @@ type Dial func(ctx context.Context, client string, opened func(*containers.Conta
 type Pool struct {
 	// PerClient gives each client a dedicated connection.
 	PerClient bool
-	// UniqueIDs says that the broker takes a container-id once, so overflow connections have others.
+	// UniqueIDs is set if the broker allows only one connection for each container-id. Overflow connections then use other
+	// container-ids than the primary.
 	UniqueIDs atomic.Bool
 	// Start runs a goroutine, or returns false during a shutdown. It is needed for dialing.
 	Start func(func(context.Context)) bool
@@ -31,10 +32,10 @@ type Pool struct {
 	dial      Dial
 	shared    []*member          // the primary and overflow connections
 	dedicated map[string]*member // by client ID
-	groups    map[any]*member
-	dialed    int // connections that have not ended
-	dialErr   error
-	failedAt  time.Time
+	groups    map[any]*member    // the connection of each Request.Group that has leases
+	dialed    int                // number of connections that the pool has dialed and that have not ended
+	dialErr   error              // why an overflow connection last failed
+	failedAt  time.Time          // when that was
 	refusal   Refusal
 }
 
@@ -70,7 +71,8 @@ func (p *Pool) chooseLocked(q *Request) (*member, *amqp.Error) {
 	if p.PerClient && q.Client != nil {
 		return p.dedicatedLocked(q)
 	}
-	// A subscription belongs to the container-id, and a transaction's session may get one later.
+	// A durable subscription belongs to the container-id, so its link has to use the primary. The same goes for a shared
+	// session, such as that of a transaction, to which a durable link may be attached later.
 	if p.UniqueIDs.Load() && (q.Durable || q.Group != nil) {
 		if p.primary.free() <= 0 {
 			return nil, p.refuseLocked("the limit of %d sessions per connection (%s) is reached, and durable links cannot use another connection, which would need another container-id; raise the limit, or set connectionPerClient: yes",
@@ -126,14 +128,14 @@ func (p *Pool) dedicatedLocked(q *Request) (*member, *amqp.Error) {
 	return m, err
 }
 
-// obstacleLocked says why the pool cannot dial now, or returns "".
+// obstacleLocked returns the reason why the pool cannot dial now, or "" if it can.
 func (p *Pool) obstacleLocked(dedicated bool) string {
 	switch {
 	case p.dial == nil:
 		return "the router cannot open another connection to a broker that connects to a listener"
 	case p.dialed >= maxConnections:
 		return fmt.Sprintf("the router's limit of %d connections per connector is reached", maxConnections)
-	case !dedicated && time.Since(p.failedAt) < redialDelay: // one client's failure is not another's
+	case !dedicated && time.Since(p.failedAt) < redialDelay: // the delay applies only to overflow connections
 		return fmt.Sprintf("another connection failed: %v", p.dialErr)
 	}
 	return ""

@@ -50,8 +50,8 @@ func (s *Set) Of(c *transport.Conn) *Pool {
 // A Refusal sums up the links that a pool has recently refused at a limit.
 type Refusal struct {
 	Broker      *containers.Container
-	Reason      string // of the latest
-	Links       int
+	Reason      string // the error text of the latest refusal
+	Links       int    // number of refused links
 	First, Last time.Time
 }
 

@@ -17,13 +17,13 @@ import (
 // A Client is the client connection that a routed link comes from. It is immutable.
 type Client struct {
 	ID   string // empty if a router on the path does not pass it on
-	Name string // container-id and user, which need not be unique
-	// Tenant is what the addresses of the client begin with, such as "acme/"; empty if it is in none.
+	Name string // container-id and user; several clients may have the same
+	// Tenant is the prefix of the client's addresses, such as "acme/"; empty if the client is in no tenant.
 	Tenant string
 
 	conn    *transport.Conn    // to the client, or to the previous router
-	session *transport.Session // of the link from the previous router
-	life    context.Context    // of a local client; nil otherwise
+	session *transport.Session // the session of the link from the previous router; nil for a local client
+	life    context.Context    // done when a local client has gone or is to be disconnected; nil for a remote client
 	end     context.CancelFunc
 }
 
@@ -33,7 +33,7 @@ const jmsPrefix = "jms-"
 // IsJMS reports whether the client follows the AMQP JMS mapping. It is false for nil.
 func (c *Client) IsJMS() bool { return c != nil && strings.HasPrefix(c.ID, jmsPrefix) }
 
-// Local returns the client of a connection to this router. Call Close when that has ended.
+// Local returns the Client for a connection to this router. The caller must call Close when the connection has ended.
 func Local(conn *transport.Conn, name, tenant string) *Client {
 	c := &Client{ID: rand.Text() + ":" + strconv.Itoa(len(name)), Name: name, Tenant: tenant, conn: conn}
 	if conn.Quirks().JMS {
@@ -52,8 +52,8 @@ func Local(conn *transport.Conn, name, tenant string) *Client {
 	return c
 }
 
-// Remote returns the client of a link that another router attaches. Tenant is that of the router's connection,
-// which its clients cannot leave.
+// Remote returns the Client of a link that another router attaches. Tenant is the tenant of that router's connection. It is
+// put in front of any tenant that the attach names, so the router's clients cannot leave it.
 func Remote(s *transport.Session, a *frames.Attach, name, tenant string) *Client {
 	conn := s.Conn()
 	id, _ := get(conn, a.DesiredCapabilities, wire.CapClient)
@@ -68,8 +68,8 @@ func Remote(s *transport.Session, a *frames.Attach, name, tenant string) *Client
 	return &Client{ID: id, Name: name, Tenant: tenant + claimed, conn: conn, session: s}
 }
 
-// Close disconnects a local client and ends all that is tied to it, without blocking. It returns
-// false for a remote client and for nil.
+// Close disconnects a local client and ends the broker connections that are tied to it, without blocking. For a remote
+// client and for nil, it does nothing and returns false.
 func (c *Client) Close() bool {
 	if c == nil || c.life == nil {
 		return false
@@ -81,8 +81,9 @@ func (c *Client) Close() bool {
 // Closed reports whether a local client has been disconnected.
 func (c *Client) Closed() bool { return c.life.Err() != nil }
 
-// Tie calls end, which cancels life, when the client has gone, and disconnects the client when
-// life is done. It is called under the lock of the connection that the client's link came from.
+// Tie couples the client to a dedicated broker connection, whose lifetime is the context life. When the client has gone, end
+// is called, which must cancel life. When life is done, the client is disconnected. For a remote client both happen through
+// a tether link. Tie is called under the lock of the connection that the client's link came from.
 func (c *Client) Tie(life context.Context, end context.CancelFunc) {
 	if c.life == nil {
 		c.attach(&link{life, end})

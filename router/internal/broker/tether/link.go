@@ -18,8 +18,9 @@ type link struct {
 	end  context.CancelFunc
 }
 
-// attach attaches a tether to the previous router, in a session of its own. At the connection's
-// limit it joins the session of the routed link, which is the client's too and then outlasts that link.
+// attach attaches a tether to the previous router, in a session of its own. If no session can be begun, as at the
+// connection's session limit, the tether uses the session of the routed link. That session belongs to the same client, and
+// then outlasts the routed link.
 func (c *Client) attach(l *link) {
 	s, err := c.conn.Begin()
 	if err != nil {
@@ -63,7 +64,7 @@ func find(conn *transport.Conn, id string) (found *Client) {
 	return found
 }
 
-// clientOf returns the client for which this router has attached l; nil for none.
+// clientOf returns the client for which this router has attached l, or nil if there is none.
 func clientOf(l transport.Link) (c *Client) {
 	switch l := l.(type) {
 	case interface{ OnBehalfOf() *Client }:

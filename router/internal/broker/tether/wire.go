@@ -17,7 +17,8 @@ func Negotiated(c *transport.Conn) bool {
 		slices.Contains(c.Remote().OfferedCapabilities, wire.CapTethers)
 }
 
-// get returns the rest of the capability with a prefix, from a list received on c.
+// get finds the capability with the given prefix in a list that was received on c, and returns the text after the prefix. It
+// finds nothing unless tethers have been negotiated on c.
 func get(c *transport.Conn, list []amqp.Symbol, prefix string) (string, bool) {
 	for _, s := range list {
 		if rest, ok := strings.CutPrefix(string(s), prefix); ok && Negotiated(c) {
@@ -39,7 +40,8 @@ func without(list []amqp.Symbol) (rest []amqp.Symbol) {
 	return rest
 }
 
-// MarkRequest prepares the attach of a client's link for the connection next, under its lock.
+// MarkRequest prepares the attach of a client's link for the connection next, whose lock the caller holds. It removes the
+// desired capabilities of this package, and adds the client's ID and tenant if next has negotiated tethers. C may be nil.
 func MarkRequest(next *transport.Conn, a *frames.Attach, c *Client) {
 	a.DesiredCapabilities = without(a.DesiredCapabilities)
 	if c == nil || !Negotiated(next) {
@@ -53,7 +55,8 @@ func MarkRequest(next *transport.Conn, a *frames.Attach, c *Client) {
 	}
 }
 
-// MarkAnswer prepares the answer to a routed link for the connection to, under its lock.
+// MarkAnswer prepares the answer to a routed link for the connection to, whose lock the caller holds. It removes the offered
+// capabilities of this package, and adds wire.CapDedicated if dedicated is set and to has negotiated tethers.
 func MarkAnswer(to *transport.Conn, a *frames.Attach, dedicated bool) {
 	a.OfferedCapabilities = without(a.OfferedCapabilities)
 	if dedicated && Negotiated(to) {

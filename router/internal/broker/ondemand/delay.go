@@ -16,7 +16,8 @@ const capDelayedDelivery amqp.Symbol = "DELAYED_DELIVERY"
 var errNoDelay = amqp.Errorf(amqp.CondNotImplemented,
 	"a message with a delivery delay needs a link route to a broker that supports delays")
 
-// Offer returns those of the desired capabilities that an anonymous link offers. C may be nil.
+// Offer returns the desired capabilities that an anonymous link offers, which is at most DELAYED_DELIVERY, and records the
+// offer. C may be nil.
 func (c *Links) Offer(desired []amqp.Symbol) []amqp.Symbol {
 	if c == nil || !slices.Contains(desired, capDelayedDelivery) {
 		return nil
@@ -25,7 +26,8 @@ func (c *Links) Offer(desired []amqp.Symbol) []amqp.Symbol {
 	return []amqp.Symbol{capDelayedDelivery}
 }
 
-// CheckDelay returns why a message with these annotations cannot go to a plain address. C may be nil.
+// CheckDelay returns the reason why a message with these annotations cannot go to a plain address (one without a link
+// route), or nil if it can. C may be nil.
 func (c *Links) CheckDelay(annotations []byte) *amqp.Error {
 	if c != nil && c.offersDelay && links.ScheduledIn(annotations) {
 		return errNoDelay

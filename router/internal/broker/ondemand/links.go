@@ -22,22 +22,24 @@ import (
 )
 
 const (
-	// MaxLinks is the most links that are open for one connection. More addresses take turns.
+	// MaxLinks is the maximum number of links that are open for one connection. If it sends to more addresses, they take
+	// turns.
 	MaxLinks = 128
-	// IdleTime is how long a link stays without a message.
+	// IdleTime is how long a link stays open without a message.
 	IdleTime = 30 * time.Second
 
 	// attachTimeout is how long the next hop may take to answer. It is longer than a router waits for its own next hop.
 	attachTimeout = 35 * time.Second
-	// maxPlain is for how many addresses a connection remembers that the network has no route.
+	// maxPlain is the maximum number of addresses for which a connection remembers that the network has no link route. Above
+	// the same number of shared targets, the idle ones are ended.
 	maxPlain = 4096
-	// recheckTime is after how long that is asked again. Messages do not wait for this answer.
+	// recheckTime is the age at which the answer "no link route" is checked again. Messages do not wait for the new answer.
 	recheckTime = 2 * time.Second
 
 	sweepInterval = time.Second
 )
 
-// Options are what the links of a connection need of the router.
+// Options are the parts and settings of the router that the links of a connection use.
 type Options struct {
 	Routes    *routes.Table
 	Client    *routes.Client
@@ -53,7 +55,7 @@ type Options struct {
 	Lost func(to string, n int, why string)
 	// Timeout is how long a discharge waits for the rest of a message.
 	Timeout time.Duration
-	// Hold is transaction.Plain.Hold.
+	// Hold is transaction.Plain.Hold: it keeps a complete message until the commit, and returns the state for its sender.
 	Hold func(r *links.Receiver, state messaging.DeliveryState, message []byte) messaging.DeliveryState
 }
 
@@ -61,42 +63,42 @@ type Options struct {
 type Links struct {
 	Options
 	conn    *transport.Conn         // nil before the first forwarder has a link
-	senders map[*forwarder]struct{} // those that have one
+	senders map[*forwarder]struct{} // the forwarders that have an incoming link
 
 	offersDelay bool // an anonymous link has offered delayed delivery
 
 	targets map[key]*target
-	finding int       // targets whose messages wait to hear whether there is a route
-	plain   int       // targets that have none
-	shared  int       // targets of waypoints and auto-links
-	linked  []*target // those that count towards MaxLinks
-	queue   []*target // those that wait to be among them
+	finding int       // number of targets in the state finding
+	plain   int       // number of targets in the state plain
+	shared  int       // number of targets in the state shared
+	linked  []*target // the targets that count towards MaxLinks
+	queue   []*target // the targets that wait for their turn to have a link
 
 	parts    map[*transaction.Transaction]*part
-	postings int                     // that have not ended
-	unsorted int                     // postings that have not reached their target
-	ended    atomic.Pointer[posting] // a stack of those of which their transactions have not heard
+	postings int                     // number of postings whose end has not been reported
+	unsorted int                     // number of postings that have not reached their target
+	ended    atomic.Pointer[posting] // stack of ended postings, for reportEnded
 
 	timer     transport.Timer // runs while there are targets or postings
-	posted    atomic.Bool     // review is due
+	posted    atomic.Bool     // wake has posted a call of HandlePost
 	reviewing bool
-	lost      *amqp.Error // closes the connection, since an outcome is withheld; nil before
-	closed    func()      // nil until the connection has closed
-	closedAt  int64       // by clock.Now
+	lost      *amqp.Error // the error that closes the connection after an outcome was withheld; else nil
+	closed    func()      // the callback of Close; nil until the connection has closed
+	closedAt  int64       // when Close was called, by clock.Now
 }
 
-// A key names a target. A broker may have a queue and a topic of one name.
+// A key identifies a target. The address alone does not, because a broker may have a queue and a topic of the same name.
 type key struct {
 	to          string
 	topic       bool
-	shared      bool                // the messages have no route (shared.go)
-	coordinator *transport.Endpoint // the client's link to that of the messages' transactions; nil outside of them
+	shared      bool                // the target is for a waypoint or auto-link, not a link route (shared.go)
+	coordinator *transport.Endpoint // the client's coordinator link; nil for messages outside of transactions
 }
 
 // New returns the links of a connection, which has none yet.
 func New(o Options) *Links { return &Links{Options: o, senders: make(map[*forwarder]struct{})} }
 
-// Close tells that the connection has ended. Done is called when its last message has left. C may be nil.
+// Close records that the connection has ended. Done is called when the connection's last message has left. C may be nil.
 func (c *Links) Close(done func()) {
 	if c == nil {
 		done()
@@ -109,12 +111,12 @@ func (c *Links) Close(done func()) {
 	c.review()
 }
 
-// mayTake reports whether take has to look at a message that is no posting. It is cheap.
+// mayTake is a cheap check of whether take has to look at d, which must not be a posting.
 func (c *Links) mayTake(d *links.Delivery) bool {
 	return d.Phase() == address.PhaseDefault && (c.finding > 0 || c.Routes.MayRoute(string(d.To())))
 }
 
-// take gives a message to its target, and reports whether it has. If not, there is no route for it.
+// take gives a message to its target. It returns false, and leaves d to the caller, if there is no link route for it.
 func (c *Links) take(from *forwarder, d *links.Delivery, capability string) bool {
 	k, p := key{to: cmp.Or(from.waypoint, string(d.To())), topic: capability == links.CapTopic || capability == links.CapTemporaryTopic}, postingOf(d)
 	if p != nil {
@@ -144,7 +146,7 @@ func (c *Links) newTarget(k key) *target {
 	return t
 }
 
-// wake has review called. It may be called under any locks.
+// wake schedules a call of HandlePost, and thus of review. It may be called under any locks.
 func (c *Links) wake() {
 	if !c.posted.Swap(true) {
 		c.conn.Post(transport.Post{To: c})
@@ -163,7 +165,8 @@ func (c *Links) HandlePost(*transport.Post) {
 	c.review()
 }
 
-// review ends the links that are done, and opens those whose turn it is.
+// review ends the links that have drained, and opens links for queued targets as far as MaxLinks allows. After the
+// connection has closed, it calls the callback of Close once no target has work left.
 func (c *Links) review() {
 	if c.reviewing {
 		c.wake()
@@ -197,8 +200,9 @@ func (c *Links) review() {
 	c.stopTimerIfIdle()
 }
 
-// makeRoom closes the idle link that was used least recently. If all are busy, it returns false, and they end as they
-// become idle: one whose broker gives no credit must not keep the next address waiting.
+// makeRoom closes the idle link that was used least recently, and reports whether there was one. If all links are busy, it
+// starts draining all of them, so that each ends as it becomes idle. Draining just one would not do: a link whose broker
+// gives no credit would keep the next address waiting.
 func (c *Links) makeRoom() bool {
 	var oldest *target
 	for _, t := range c.linked {
@@ -231,7 +235,7 @@ func (c *Links) stopTimerIfIdle() {
 	}
 }
 
-// sweep ends what has lasted too long.
+// sweep runs every sweepInterval. It applies the timeouts of postings and targets, and recalls void postings.
 func (c *Links) sweep() {
 	c.startTimer()
 	for f := range c.senders {

@@ -13,11 +13,12 @@ import (
 	"sluice/router/relay"
 )
 
-// While a broker is away, the messages of a JMS client stay parked, and their link is retried (package outage).
+// While a broker is unavailable, the messages of a JMS client stay parked, and their link is retried (package outage).
 //
-// The client is blocked in the send of a persistent message, and resends that after a reconnect. So such a message ends the
-// connection when the wait has expired, and is discarded with it. The client has forgotten a non-persistent one, which
-// therefore goes on waiting, and holds its sender by credit.
+// The client is blocked in the send of a persistent message, and sends that message again after a reconnect. So when the
+// wait has expired, the router discards such a message and closes the connection. The client keeps no copy of a
+// non-persistent message, which therefore goes on waiting. It still uses the link's credit, which limits how much more the
+// client can send.
 
 // orphanTimeout is how long messages wait for a broker after their client has gone.
 const orphanTimeout = 10 * time.Minute
@@ -31,7 +32,8 @@ func temporary(err *amqp.Error) bool {
 	return false
 }
 
-// awaitsBroker reports whether the parked messages stay after a refusal. Those of a transaction fail its commit instead.
+// awaitsBroker reports whether the parked messages stay parked after the link was refused with why. Messages of a
+// transaction do not; they fail its commit instead.
 func (t *target) awaitsBroker(why *amqp.Error) bool {
 	return temporary(why) && t.parked.Len() > 0 && t.key.coordinator == nil && t.of.conn.Quirks().JMS
 }
@@ -47,14 +49,15 @@ func (t *target) retryLater(why *amqp.Error) {
 	}
 }
 
-// attempt makes the next attempt.
+// attempt is called by the retry timer, and tries again to reach the broker. First it disconnects a JMS client that has
+// waited too long in a send, and drops the messages of a client that has been gone for orphanTimeout.
 func (t *target) attempt() {
 	c := t.of
 	reconnects := c.conn.Opened() && c.conn.Quirks().JMS
 	if reconnects && t.outage.Expired() && t.discardResent() {
 		t.outage.Disconnect(c.conn)
 	}
-	if c.targets[t.key] != t { // it has been abandoned, or has ended with the connection
+	if c.targets[t.key] != t { // the target has been abandoned, or has ended with the connection
 		return
 	}
 	if !c.conn.Opened() {
@@ -76,8 +79,9 @@ func (t *target) attempt() {
 	c.review()
 }
 
-// discardResent discards the parked messages that the client sends again on its next connection, and reports whether there were any.
-// Their outcomes are posted, and so come too late for a connection that is closed now.
+// discardResent discards the parked messages that the client sends again on its next connection, and reports whether there
+// were any. Their released outcomes are posted to the connection, so the client does not see them if the caller closes the
+// connection at once.
 func (t *target) discardResent() (found bool) {
 	pending.Resume(&t.parked, func(f *forwarder, batch []*links.Delivery) {
 		for _, d := range links.Singly(slices.Clone(batch)) {
@@ -97,7 +101,8 @@ func resent(d *links.Delivery) bool {
 	return d.Durable() && d.SenderResends()
 }
 
-// giveUp drops the messages of a client that has gone. They are lost, since nobody hears their outcomes.
+// giveUp drops the parked messages of a client that has gone. They are counted and logged as lost, because no sender is left
+// to receive their outcomes.
 func (t *target) giveUp(why string) {
 	n := t.parked.Len()
 	if n == 0 {
@@ -112,7 +117,7 @@ func (t *target) giveUp(why string) {
 	t.of.Lost(t.key.to, n, why)
 }
 
-// Abandon implements leftover.Orphan.
+// Abandon implements leftover.Orphan. It drops the messages that still wait for a broker when the router stops.
 func (c *Links) Abandon() {
 	for _, t := range c.targets {
 		if t.state == finding && t.outage.Begun() || t.state == shared {

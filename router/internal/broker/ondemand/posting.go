@@ -13,18 +13,19 @@ import (
 	"sluice/router/internal/forwarding/pending"
 )
 
-// A part is the postings of one transaction. It implements transaction.Work, in order to hear when that cannot be
-// committed any more.
+// A part groups the postings of one transaction. It implements transaction.Work, so that it is notified when the transaction
+// can no longer be committed.
 type part struct {
 	of       *Links
 	txn      *transaction.Transaction
-	state    messaging.DeliveryState // of the client's transfers
-	atBroker messaging.DeliveryState // of those to the broker; set before the first is forwarded
-	void     atomic.Bool
-	open     int // postings that have not ended
+	state    messaging.DeliveryState // the transactional state of the client's transfers
+	atBroker messaging.DeliveryState // the state of transfers to the broker; set before the first is forwarded
+	void     atomic.Bool             // the transaction has failed or has been rolled back
+	open     int                     // number of postings whose end has not been reported
 }
 
-// Prepare implements transaction.Work. A posting that has failed has said so before.
+// Prepare implements transaction.Work. It has nothing to check, because reportEnded has already failed the transaction if a
+// posting has failed.
 func (*part) Prepare() string { return "" }
 
 // Commit implements transaction.Work.
@@ -39,17 +40,18 @@ func (p *part) Rollback() {
 	p.void.Store(true)
 }
 
-// A posting is one message of a part. The discharge waits from its first frame until it has ended. So it cannot be overtaken
-// on any hop, and its outcome is known. It implements links.Posting.
+// A posting is one message of a part. The discharge waits for it from its first frame until it has ended. So the discharge
+// cannot overtake the message on any hop, and the message's outcome is known before the commit. It implements links.Posting.
 type posting struct {
 	*part
 	to      string
 	sorted  bool // it has reached its target
 	outcome atomic.Pointer[messaging.DeliveryState]
-	next    *posting // among those that have ended
+	next    *posting // the next posting in the stack Links.ended
 }
 
-// Posting takes a message of a transaction if it may be for a broker.
+// Posting implements links.Poster. It returns a posting for a message of an active transaction if the message may be for a
+// broker, and otherwise nil.
 func (f *forwarder) Posting(state messaging.DeliveryState, to []byte) links.Posting {
 	c, text := f.of, cmp.Or(f.waypoint, string(to))
 	x := c.Client.Transactions.Of(state)
@@ -57,7 +59,7 @@ func (f *forwarder) Posting(state messaging.DeliveryState, to []byte) links.Post
 	if !x.Active() || !mayRoute && !c.Routes.IsWaypoint(text, nil) || c.knowsPlain(text, x) {
 		return nil
 	}
-	if f.waypoint != "" && x.ID().Local() { // holding refuses it
+	if f.waypoint != "" && x.ID().Local() { // transaction.Plain refuses the message
 		return nil
 	}
 	p := c.parts[x]
@@ -77,7 +79,8 @@ func (f *forwarder) Posting(state messaging.DeliveryState, to []byte) links.Post
 	return &posting{part: p, to: text}
 }
 
-// knowsPlain reports whether a message can be held at once: its address has no route, and it overtakes no posting.
+// knowsPlain reports whether a message can be held for its transaction at once: its address is known to have no link route,
+// and the message would overtake no posting.
 func (c *Links) knowsPlain(to string, x *transaction.Transaction) bool {
 	t := cmp.Or(c.targets[key{to: to, coordinator: x.Link()}], c.targets[key{to: to, topic: true, coordinator: x.Link()}])
 	if t == nil || t.state != plain || c.unsorted > 0 {
@@ -87,12 +90,13 @@ func (c *Links) knowsPlain(to string, x *transaction.Transaction) bool {
 	return t.staysPlain()
 }
 
-// postingOf returns the posting of a message; nil if it has none.
+// postingOf returns the posting of a message, or nil if it has none.
 func postingOf(d *links.Delivery) *posting {
 	p, _ := d.Posting().(*posting)
 	return p
 }
 
+// sort takes the posting out of the count Links.unsorted. It is idempotent.
 func (p *posting) sort() {
 	if !p.sorted {
 		p.sorted = true
@@ -108,7 +112,8 @@ func (p *posting) State(outcome messaging.DeliveryState) messaging.DeliveryState
 // TransferState implements links.Posting.
 func (p *posting) TransferState() messaging.DeliveryState { return p.atBroker }
 
-// departs is called before a posting goes to a link. Until there is one, the transaction may move to another broker.
+// departs fixes the txn-id that the part's messages have at the broker. It is called just before a posting goes to a link,
+// and no earlier, because the transaction may move to another broker until that link exists.
 func (p *part) departs() {
 	if p.atBroker.Kind == messaging.StateNone {
 		p.atBroker = transaction.State(p.txn.BrokerID(), messaging.DeliveryState{})
@@ -143,7 +148,7 @@ func (p *posting) End() {
 	c.wake()
 }
 
-// reportEnded tells the transactions of the postings that have ended.
+// reportEnded reports each ended posting to its transaction, and fails the transaction unless the message was accepted.
 func (c *Links) reportEnded() {
 	for p := c.ended.Swap(nil); p != nil; p = p.next {
 		if what := failure(p.outcome.Load()); what != "" {
@@ -156,8 +161,9 @@ func (c *Links) reportEnded() {
 	}
 }
 
-// endOverdue ends the link if a discharge has waited too long for the rest of its message. Only the abort of that message lets the
-// discharge go on: the broker must not get any of it afterwards.
+// endOverdue fails the transaction and detaches the incoming link if a discharge has waited too long for the rest of the
+// link's current message. The discharge can go on only after that message has been aborted, because the broker must not get
+// any part of it afterwards.
 func (f *forwarder) endOverdue(now int64) {
 	p, _ := f.link.ArrivingPosting().(*posting)
 	var reason string
@@ -176,7 +182,8 @@ func (f *forwarder) endOverdue(now int64) {
 	f.link.Endpoint().Detach(true, transaction.RolledBack(reason))
 }
 
-// failure says what has gone wrong with a message that has this outcome; empty if nothing has.
+// failure describes what has gone wrong with a message that has this outcome, which is nil if there was none. It returns ""
+// for accepted.
 func failure(outcome *messaging.DeliveryState) string {
 	switch {
 	case outcome == nil:
@@ -192,7 +199,8 @@ func failure(outcome *messaging.DeliveryState) string {
 	return "was rejected"
 }
 
-// hold gives a posting for which there is no route to the transaction, like any message to a plain address.
+// hold passes a posting that has turned out to have no link route to its transaction, which holds it like any message to a
+// plain address. A message that is still incomplete is rejected.
 func (f *forwarder) hold(d *links.Delivery, p *posting) {
 	var outcome messaging.DeliveryState
 	switch {
@@ -207,7 +215,8 @@ func (f *forwarder) hold(d *links.Delivery, p *posting) {
 	f.link.Drop(d, outcome)
 }
 
-// discardVoid ends the postings whose transactions will not be committed, as if the broker had taken them first. It returns the rest.
+// discardVoid drops the postings whose transactions will not be committed, and returns the other messages. The sender sees
+// accepted, as if the broker had taken the messages before the rollback.
 func (f *forwarder) discardVoid(batch []*links.Delivery) []*links.Delivery {
 	return slices.DeleteFunc(batch, func(d *links.Delivery) bool {
 		p := postingOf(d)
@@ -226,7 +235,8 @@ func (t *target) join(p *part) {
 	}
 }
 
-// overdue reports whether the target's link may keep a rollback waiting that cannot wait any longer.
+// overdue reports whether the target's link may hold postings of a transaction that has stopped waiting for them
+// (Transaction.StopWaiting). The link must then end, so that the rollback can go on.
 func (t *target) overdue() bool {
 	return (t.state == open || t.state == draining) && slices.ContainsFunc(t.parts, func(p *part) bool { return p.open > 0 && p.txn.Overdue() })
 }

@@ -13,13 +13,15 @@ import (
 	"sluice/router/qd"
 )
 
-// A waypoint, or an address with an out auto-link, reaches its broker over links that all clients share. A client's messages go
-// there through a target without a link, which parks them while the address has no destination. Those that find none on
-// their way come back to it. If one of a JMS client is lost with the broker or a router, the connection is closed before
-// its outcome, as for a routed link.
+// A waypoint, or an address with an out auto-link, reaches its broker over links that all clients share. A client's messages
+// go there through a shared target, which has no link of its own and parks them while the address has no destination.
+// Messages that find no destination after they were forwarded come back to the target. If a message of a JMS client is lost
+// with the broker or a router, the client's connection is closed before it sees the outcome, as for a routed link.
 
-// parks reports whether the link's messages wait for such a broker. A JMS client cannot act on a release. Another
-// client's anonymous link would hold up its other addresses, and a broker keeps its messages better itself.
+// parks reports whether the link's messages are parked while the broker of a waypoint or auto-link is unavailable. Those of
+// a JMS client are, because it cannot act on a released outcome. For other peers they are not parked if the link is
+// anonymous (that would hold up its other addresses), if the peer is a broker (which keeps its messages better itself), or
+// if the address is configured to release them.
 func (f *forwarder) parks() bool {
 	if f.of.conn.Quirks().JMS {
 		return true
@@ -45,7 +47,7 @@ func (f *forwarder) forwardPlain(batch []*links.Delivery) {
 	}
 }
 
-// parkShared parks the messages that have to wait, and returns the others in the memory of batch.
+// parkShared parks the messages that have to wait, and returns the others. The result reuses the memory of batch.
 func (f *forwarder) parkShared(batch []*links.Delivery) (rest []*links.Delivery) {
 	rest = batch[:0]
 	var t *target
@@ -68,7 +70,7 @@ func (f *forwarder) parkShared(batch []*links.Delivery) (rest []*links.Delivery)
 			t.await(f, d)
 		default:
 			t.await(f, d)
-			if t.interest.Address.Takes() { // just before the wait began
+			if t.interest.Address.Takes() { // a destination has appeared just before the wait began
 				t.interest.GateChanged(nil)
 			}
 		}
@@ -76,7 +78,8 @@ func (f *forwarder) parkShared(batch []*links.Delivery) (rest []*links.Delivery)
 	return rest
 }
 
-// sharedTarget returns the target of a message; nil if its address does not lead to a broker.
+// sharedTarget returns the shared target for the address of d, and creates it if necessary. It returns nil if there is none
+// and the address does not lead to a broker.
 func (f *forwarder) sharedTarget(d *links.Delivery) *target {
 	c, k := f.of, key{to: cmp.Or(f.waypoint, string(d.To())), shared: true}
 	t := c.targets[k]
@@ -107,7 +110,8 @@ func (t *target) acquire() {
 	})
 }
 
-// refresh follows a change of the configuration, and reports whether the address still leads to a broker.
+// refresh acquires the address again if the table has replaced it after a change of the configuration. It reports whether
+// the address still leads to a broker.
 func (t *target) refresh() bool {
 	if old := t.interest; t.of.Table.Find(t.ingress()) != old.Address {
 		t.acquire()
@@ -122,20 +126,21 @@ func (t *target) await(from *forwarder, d *links.Delivery) {
 	first := t.parked.Len() == 0
 	t.parked.Add(from, d)
 	if first {
-		t.outage.End() // of earlier messages, which have expired
+		t.outage.End() // ends the wait of earlier messages, which have expired
 		t.interest.Await()
 		t.retryShared()
 	}
 }
 
-// retryShared has attempt called once after the retry interval.
+// retryShared schedules a call of attempt after the retry interval, unless one is already scheduled.
 func (t *target) retryShared() {
 	if !t.outage.Pending() {
 		t.outage.Retry(t.of.conn, qd.NoRoute("no broker is connected for %.256q", t.key.to), t.attempt)
 	}
 }
 
-// resume forwards the parked messages if the address has a destination, and reports whether none is left.
+// resume forwards the parked messages if the address has a destination or no longer leads to a broker. It reports whether no
+// message is left parked.
 func (t *target) resume() bool {
 	if t.parked.Len() == 0 {
 		return true
@@ -175,7 +180,8 @@ func (t *target) gateChanged() {
 	}
 }
 
-// returned is links.Watch.Returned.
+// returned is the callback links.Watch.Returned. It parks a message that was forwarded and has found no destination, or
+// releases it if its address no longer has a shared target.
 func (f *forwarder) returned(d *links.Delivery) {
 	c, t := f.of, f.sharedTarget(d)
 	if t == nil {
@@ -192,7 +198,8 @@ func (f *forwarder) returned(d *links.Delivery) {
 	}
 }
 
-// endShared ends the targets without a link that have no parked messages.
+// endShared ends the shared targets that have no parked messages. While the connection is open, it keeps targets with
+// delayed outcomes.
 func (c *Links) endShared() {
 	for _, t := range c.targets {
 		if t.state != shared {

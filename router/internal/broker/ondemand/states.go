@@ -1,37 +1,37 @@
 package ondemand
 
-// A state is how far a target has come.
+// A state is a stage in the life of a target.
 type state uint8
 
 const (
-	never     state = iota // marks what cannot happen, and a target that was discarded because it did
-	unused                 // it has no messages, and is forgotten
-	finding                // messages are parked until it is known whether there is a route that leads to somebody
-	plain                  // there is none
+	never     state = iota // marks a forbidden transition, and a target that was discarded after one
+	unused                 // the target has no messages, and is forgotten
+	finding                // messages are parked until it is known whether there is a link route with a destination
+	plain                  // the address has no link route
 	queued                 // messages are parked until the connection may have another link
 	attaching              // messages are parked until the next hop has answered
 	open                   // messages go to the link
 	draining               // new messages are parked, and the link ends when the earlier ones have their outcomes
-	shared                 // it needs no link, and messages are parked while their address has no destination
+	shared                 // the target needs no link; messages are parked while their address has no destination
 )
 
-// An event is what happens to a target.
+// An event causes a target to change its state.
 type event uint8
 
 const (
 	needed     event = iota // there are messages
-	routeFound              // and it leads to somebody
-	noRoute
-	queueFound // the address is a waypoint, or has an out auto-link
-	admitted   // among the links of the connection
-	answered   // by the next hop
-	retired    // its link is wanted for another address, or the client has gone
-	postponed  // its broker is away, and the messages wait for another attempt
-	ended      // it was refused, its link has ended, or it has not been used for long
+	routeFound              // a link route matches, and has a destination
+	noRoute                 // no link route matches
+	queueFound              // the address is a waypoint, or has an out auto-link
+	admitted                // the target may open a link within MaxLinks
+	answered                // the next hop has accepted the link
+	retired                 // the link is to drain: another address needs a link, the client has gone, or postings are recalled
+	postponed               // the broker is unavailable, and the messages wait for another attempt
+	ended                   // the link was refused or has ended, or the target is no longer needed
 	events
 )
 
-// transitions says what follows.
+// transitions gives the next state for each state and event. A missing entry is never, which forbids the event.
 var transitions = [...][events]state{
 	unused:    {needed: finding, queueFound: shared},
 	finding:   {routeFound: queued, noRoute: plain, postponed: finding, ended: unused},

@@ -21,7 +21,8 @@ import (
 	"sluice/router/routes"
 )
 
-// priority is that of all messages while they are in the router: they keep their order, as on any routed link.
+// priority is the priority of all routed messages while they are in the router, so that they keep their order, as on any
+// routed link.
 const priority = 4
 
 // serial numbers the links and their addresses.
@@ -33,29 +34,30 @@ type target struct {
 	key   key
 	state state
 
-	capability string              // of the latest message
-	from       *transport.Endpoint // its link
-	usedAt     int64               // when it came, by clock.Now
-	since      int64               // when the routes were asked, or the link was attached
-	asking     bool                // the routes have not answered
+	capability string              // the JMS destination capability of the latest message
+	from       *transport.Endpoint // the incoming link of that message, or the coordinator link for a posting
+	usedAt     int64               // when that message came, by clock.Now
+	since      int64               // when the route table was asked, or the attach began, by clock.Now
+	asking     bool                // the route table has not answered yet
 	outage     outage.Wait         // begun while the messages wait for a broker
 
 	parked pending.Queue
-	parts  []*part // of its postings; some may have ended
+	parts  []*part // the parts of the target's postings; some may have ended
 
 	interest *forward.Interest // nil unless the state is shared
 	delayed  delayedOutcomes
 
 	wanted  *frames.Attach
 	request relay.Request
-	address *forward.Address // like the fields below, nil unless the state is linked
+	address *forward.Address // the hidden address; like sender and feed, nil unless state.linked is true
 	sender  *links.Sender
 	feed    *relay.Feed
 
 	brokerDelays bool // the latest link offers delayed delivery
 }
 
-// step lets e happen. A forbidden event costs the connection, and discards the target.
+// step applies the event e, and reports whether it was allowed. A forbidden event is an internal error, which closes the
+// connection and discards the target.
 func (t *target) step(e event) (allowed bool) {
 	next := transitions[t.state][e]
 	switch {
@@ -68,7 +70,8 @@ func (t *target) step(e event) (allowed bool) {
 	return next != never
 }
 
-// discard gives up all that the target has, whatever its state, so that its connection can end. It ignores later events.
+// discard ends the target's link and releases its parked messages, whatever its state, so that its connection can end. The
+// target ignores later events.
 func (t *target) discard() {
 	c := t.of
 	t.unlink()
@@ -81,7 +84,7 @@ func (t *target) discard() {
 	t.parked.Refuse(messaging.Released)
 }
 
-// become changes the state, and keeps the counts of the connection.
+// become changes the state, and updates the connection's counts and its list of linked targets.
 func (t *target) become(next state) {
 	c, was := t.of, t.state
 	t.state = next
@@ -106,11 +109,12 @@ func (c *Links) count(s state, n int) {
 	}
 }
 
-// take takes a message, unless it is known that there is no route.
+// take forwards or parks a message. It returns false, and leaves d to the caller, if the address is known to have no link
+// route.
 func (t *target) take(from *forwarder, d *links.Delivery, capability string) bool {
 	t.usedAt, t.capability, t.from = t.of.conn.Now, capability, from.link.Endpoint()
 	if p := postingOf(d); p != nil {
-		t.from = t.key.coordinator // whose session the link has to share
+		t.from = t.key.coordinator // the link to the broker has to share the coordinator's session
 		t.join(p.part)
 	}
 	if t.state == plain && t.staysPlain() {
@@ -128,7 +132,8 @@ func (t *target) take(from *forwarder, d *links.Delivery, capability string) boo
 	return true
 }
 
-// staysPlain asks the routes again if their answer is old. It returns false if they have found a route at once.
+// staysPlain reports whether the address still counts as having no link route. It asks the route table again if the last
+// answer is older than recheckTime, and returns false if that finds a route at once.
 func (t *target) staysPlain() bool {
 	if !t.asking && t.of.conn.Now-t.since >= int64(recheckTime) {
 		t.ask()
@@ -153,7 +158,8 @@ func (t *target) forward(from *forwarder, batch []*links.Delivery) {
 	}
 }
 
-// ask asks the routes as if the client attached a link to the address. They answer at once, except at an edge router.
+// ask asks the route table where a link would go if the client attached one to the address. The table answers at once,
+// except at an edge router, which may have to ask its interior router.
 func (t *target) ask() {
 	c := t.of
 	a := qd.Attach(amqp.RoleSender, "", t.key.to)
@@ -172,13 +178,14 @@ func (t *target) ask() {
 	}
 	if !c.Routes.Attach(c.Client, q) {
 		q.Otherwise()
-		if t.state == plain { // nobody had to be asked, so there is nothing to remember
+		if t.state == plain { // no other router had to be asked, so the answer is not worth remembering
 			t.end()
 		}
 	}
 }
 
-// answer hears the refusal of the routes, or that the link has been attached, was refused or has ended.
+// answer is the callback routes.Attach.Answer. It handles a refusal by the route table, and the acceptance, refusal or end
+// of the link.
 func (t *target) answer(_ transport.Link, reply *frames.Attach, why *amqp.Error) {
 	switch {
 	case t.asking:
@@ -197,7 +204,7 @@ func (t *target) answer(_ transport.Link, reply *frames.Attach, why *amqp.Error)
 	case t.state == attaching:
 		t.refuse(why)
 	default:
-		if !temporary(why) { // no outcome tells the reason if several messages were on the link
+		if !temporary(why) { // if several messages were on the link, their outcomes do not show the reason
 			t.of.Failed(t.key.to, why)
 		}
 		t.end()
@@ -205,7 +212,7 @@ func (t *target) answer(_ transport.Link, reply *frames.Attach, why *amqp.Error)
 	t.of.review()
 }
 
-// routesAnswered acts on the answer, unless the target has been forgotten meanwhile.
+// routesAnswered calls act for the answer of the route table, unless the target has been forgotten meanwhile.
 func (t *target) routesAnswered(act func()) {
 	t.asking = false
 	if t.of.targets[t.key] == t {
@@ -214,8 +221,10 @@ func (t *target) routesAnswered(act func()) {
 	}
 }
 
+// notRouted passes the parked messages to the plain forwarder, because there is no link route. During an outage it retries
+// instead until the wait has expired, so that the messages do not bypass the broker.
 func (t *target) notRouted() {
-	if t.outage.Begun() && !t.outage.Expired() { // the route may have gone with the broker's router, which must not be bypassed
+	if t.outage.Begun() && !t.outage.Expired() { // the route may be gone only until the broker's router returns
 		t.retryLater(t.outage.Refusal())
 		return
 	}
@@ -267,8 +276,8 @@ func (t *target) attach() {
 	t.feed.Begin()
 }
 
-// refuse ends the parked messages, for which there is no link. They are rejected with the reason, unless a later
-// attempt may succeed.
+// refuse handles a link that could not be opened. Unless the parked messages wait for the broker, it rejects them with the
+// reason. Outside of transactions it releases them instead if a later attempt may succeed.
 func (t *target) refuse(why *amqp.Error) {
 	if t.awaitsBroker(why) {
 		t.retryLater(why)
@@ -276,7 +285,7 @@ func (t *target) refuse(why *amqp.Error) {
 	}
 	t.of.Refused(t.wanted, why)
 	outcome := messaging.Rejected(why)
-	if temporary(why) && t.key.coordinator == nil { // a commit fails with the reason
+	if temporary(why) && t.key.coordinator == nil { // in a transaction, the rejection gives the commit its reason
 		outcome = messaging.Released
 	}
 	t.parked.Refuse(outcome)
@@ -291,7 +300,7 @@ func (t *target) idle() bool {
 	return m.Waiting == 0 && m.Outstanding == 0
 }
 
-// unlink gives the link or the shared address up, if there is one.
+// unlink closes the target's link, or gives up its interest in the shared address, if it has either.
 func (t *target) unlink() {
 	if t.interest != nil {
 		t.passDelayed()
@@ -306,7 +315,7 @@ func (t *target) unlink() {
 	}
 }
 
-// end ends the target's link. Messages that have come for the next one begin anew.
+// end closes the target's link and forgets the target. If messages are parked, the target stays, and asks for a route again.
 func (t *target) end() {
 	t.unlink()
 	if !t.step(ended) {
@@ -321,7 +330,8 @@ func (t *target) end() {
 	}
 }
 
-// expire ends what has lasted too long.
+// expire applies the target's timeouts: for delayed outcomes, an unanswered attach, overdue postings and idleness. It also
+// ends a shared target without parked messages whose address no longer leads to a broker.
 func (t *target) expire(now int64) {
 	if now-t.delayed.since >= int64(withdrawalTime) {
 		t.passDelayed()

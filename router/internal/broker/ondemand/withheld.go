@@ -10,18 +10,21 @@ import (
 	"sluice/router/forward"
 )
 
-// withdrawalTime is how long it may take to hear that another router has lost the last receiver of an address.
+// withdrawalTime is how long this router may take to learn that another router has lost the last receiver of an address.
 const withdrawalTime = time.Second
 
-// delayedOutcomes are those of which only time tells whether a receiver has given them, or a router that has lost it: any
-// for a multicast address, and the failures that an older router may have reported.
+// delayedOutcomes holds outcomes that may come either from a receiver or from a router that has lost the receiver. These are
+// any outcome that withholds sees for a multicast address, and modified outcomes that an older router may have reported.
+// They wait for withdrawalTime, to see whether the address loses its destinations.
 type delayedOutcomes struct {
 	posts    []transport.Post
-	since    int64 // when the first came, by clock.Now
-	passTill int64 // until when outcomes are not delayed, so that these get through
+	since    int64 // when the first of posts came, by clock.Now
+	passTill int64 // no outcome is delayed before this time, so that passDelayed's posts get through
 }
 
-// withholds is links.Watch.Withholds. A receiver's own answer goes to the client, which would get it again for a resent message.
+// withholds is the callback links.Watch.Withholds. It reports whether the outcome of a released or failed message is kept
+// from a JMS client. If the broker was lost, it has the client disconnected; if that is uncertain, it delays the outcome. An
+// outcome that the receiver itself has given goes to the client, which would only get it again if it resent the message.
 func (f *forwarder) withholds(d *links.Delivery, p *transport.Disposition, lost bool) bool {
 	t := f.sharedTarget(d)
 	if t == nil || !f.of.conn.Quirks().JMS {
@@ -45,13 +48,14 @@ func (f *forwarder) withholds(d *links.Delivery, p *transport.Disposition, lost 
 	return true
 }
 
-// mayHideLoss reports whether such an outcome has to be delayed.
+// mayHideLoss reports whether an outcome of this kind may be due to a lost receiver, and so has to be delayed.
 func (t *target) mayHideLoss(outcome messaging.StateKind) bool {
 	return t.interest.Address.Distribution == forward.Multicast ||
 		outcome == messaging.StateModified && t.of.Routes.HasOlderRouters(t.ingress().Text)
 }
 
-// disconnect has the client's connection closed, after which its library sends the unsettled messages again.
+// disconnect schedules the close of the client's connection, after which the client's library sends the unsettled messages
+// again.
 func (t *target) disconnect() {
 	if c := t.of; c.lost == nil {
 		c.lost = amqp.Errorf(amqp.CondConnectionForced, "a message for %.256q has lost its broker", t.key.to)
@@ -59,7 +63,8 @@ func (t *target) disconnect() {
 	}
 }
 
-// passDelayed has the delayed outcomes judged again.
+// passDelayed posts the delayed outcomes to their sessions again. They then reach the client, unless withholds finds that
+// the broker has been lost meanwhile.
 func (t *target) passDelayed() {
 	r, conn := &t.delayed, t.of.conn
 	if len(r.posts) == 0 {

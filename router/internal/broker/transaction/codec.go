@@ -6,10 +6,10 @@ import (
 	"sluice/amqp/messaging"
 )
 
-// MaxRequestSize is the most bytes of a message to a coordinator. A real one has a few dozen.
+// MaxRequestSize is the maximum size of a message to a coordinator, in bytes. A real request has a few dozen.
 const MaxRequestSize = 4096
 
-// maxIDSize is the most bytes of a txn-id (§4.5.4).
+// maxIDSize is the maximum size of a txn-id, in bytes (§4.5.4).
 const maxIDSize = 32
 
 // An ID is a txn-id: opaque bytes.
@@ -19,14 +19,15 @@ type ID string
 type Request struct {
 	Discharge bool
 	Global    bool // a declare names a distributed transaction
-	ID        ID   // of a discharge
+	ID        ID   // the transaction that a discharge names
 	Fail      bool // the discharge is a rollback
 
-	// Retired is how many outcomes the commit has to wait for (retirement.go). It is a third field, which only routers get.
+	// Retired is the number of outcomes with a ticket that the commit has to wait for (retirement.go). It is encoded as a
+	// non-standard third field of the discharge, which is sent only to routers.
 	Retired uint64
 }
 
-// ParseRequest decodes a whole message to a coordinator.
+// ParseRequest decodes a complete message to a coordinator.
 func ParseRequest(message []byte) (Request, error) {
 	d := encoding.NewDecoder(message)
 	for d.Len() > 0 {
@@ -69,8 +70,8 @@ func errNoRequest() *amqp.Error {
 	return amqp.Errorf(amqp.CondDecodeError, "a message to a transaction coordinator must have a declare or a discharge as its amqp-value")
 }
 
-// decodeID reads a mandatory txn-id, which is borrowed from the input. It does not enforce maxIDSize: Artemis has longer ones.
-// It also takes a string, which a dynamically typed client may send instead of binary.
+// decodeID reads a mandatory txn-id, which is borrowed from the input. It does not enforce maxIDSize: Artemis uses longer
+// ids. It also takes a string, which a dynamically typed client may send instead of binary.
 func decodeID(f *encoding.Fields) (id []byte) {
 	if d, ok := f.Next(); ok {
 		var err error
@@ -92,7 +93,7 @@ func isString(d encoding.Decoder) bool {
 	return d.Peek() == str8 || d.Peek() == str32
 }
 
-// Append appends r as a whole message. It leaves Global out.
+// Append appends the encoding of r as a complete message. It does not encode Global.
 func (r Request) Append(b []byte) []byte {
 	b = encoding.AppendDescriptor(b, encoding.DescAMQPValue)
 	if !r.Discharge {

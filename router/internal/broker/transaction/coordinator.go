@@ -25,8 +25,8 @@ type Coordinator struct {
 	requests uint64
 }
 
-// NewCoordinator returns the link that a client has asked for with a, and the answer. Refusal is asked at each declare whether
-// the router may still coordinate.
+// NewCoordinator returns the link that a client has asked for with a, and the attach that answers it. Refusal is called at
+// each declare, and returns an error if the router may no longer coordinate transactions itself.
 func NewCoordinator(t *Table, a *frames.Attach, refusal func() *amqp.Error) (*Coordinator, *frames.Attach) {
 	target := messaging.TargetField{Coordinator: &messaging.Coordinator{Capabilities: capabilities}}
 	c := &Coordinator{table: t, wanted: frames.Attach{Role: amqp.RoleSender, Target: target}, refusal: refusal}
@@ -59,7 +59,7 @@ func (c *Coordinator) handle(m links.ControlMessage) {
 func (c *Coordinator) declare(m links.ControlMessage) {
 	if refusal := c.refusal(); refusal != nil {
 		c.answer(m, refusal)
-		c.Endpoint().Conn().Defer(closing{c, refusal}) // a new link gets to the broker
+		c.Endpoint().Conn().Defer(closing{c, refusal}) // the client's next coordinator link is routed to the broker
 		return
 	}
 	x, refusal := c.table.Declared(newLocalID(), c.Endpoint())
@@ -94,7 +94,8 @@ func (c *Coordinator) commit(m links.ControlMessage, x *Transaction) {
 	x.Commit(func(err *amqp.Error) { c.answer(m, err) })
 }
 
-// answer accepts a request, or rejects it with err. A client that cannot be told so gets the error with a detach (§4.2).
+// answer accepts a request, or rejects it with err. If the request is settled, so that no outcome reaches the client, the
+// link is detached with the error (§4.2).
 func (c *Coordinator) answer(m links.ControlMessage, err *amqp.Error) {
 	if err == nil {
 		m.Done(messaging.Accepted)
@@ -106,7 +107,7 @@ func (c *Coordinator) answer(m links.ControlMessage, err *amqp.Error) {
 	}
 }
 
-// closing detaches a Coordinator after its answers.
+// closing detaches a Coordinator at the end of the current read, so that its answers go first.
 type closing struct {
 	*Coordinator
 	why *amqp.Error
@@ -115,10 +116,10 @@ type closing struct {
 // EndBatch implements transport.Batcher.
 func (c closing) EndBatch() { c.Endpoint().Detach(true, c.why) }
 
-// Wanted is the attach as far as the rights of the client are concerned.
+// Wanted returns a reduced form of the client's attach, for checking the client's rights.
 func (c *Coordinator) Wanted() *frames.Attach { return &c.wanted }
 
-// Status implements links.Link. Each transaction that holds something counts as unsettled.
+// Status implements links.Link. Each transaction that holds messages or outcomes counts as unsettled.
 func (c *Coordinator) Status() links.Status {
 	ep := c.Endpoint()
 	s := links.Status{
@@ -138,7 +139,8 @@ func (c *Coordinator) Status() links.Status {
 // Stop implements links.Link. The link stays usable, so that open transactions can commit.
 func (c *Coordinator) Stop() {}
 
-// CoordinatorIn returns whether a session has a link to a coordinator, and whether that is the router's own.
+// CoordinatorIn reports whether a session has a link to a coordinator, and whether it has one to the router's own
+// coordinator.
 func CoordinatorIn(s *transport.Session) (transacted, local bool) {
 	s.Links(func(l transport.Link) {
 		if l, ok := l.(interface{ Wanted() *frames.Attach }); ok && l.Wanted().Target.Coordinator != nil {
@@ -149,9 +151,10 @@ func CoordinatorIn(s *transport.Session) (transacted, local bool) {
 	return transacted, local
 }
 
-// ConsumesLocally reports whether source is that of a JMS consumer in a session with the router's coordinator. At an address of
-// a broker, each of its commits would fail, after the application has processed the message, until the broker gives the message up.
-// Other clients may use one session with and without transactions.
+// ConsumesLocally reports whether source belongs to a JMS consumer, other than a browser, in a session with the router's own
+// coordinator. If such a consumer received from a broker, each of its commits would fail after the application had processed
+// the message, until the broker gave the message up. Other clients do not count, because they may use one session both with
+// and without transactions.
 func ConsumesLocally(s *transport.Session, source *messaging.Source) bool {
 	jms := slices.Contains(source.Capabilities, "queue") || slices.Contains(source.Capabilities, "topic")
 	if !jms || source.DistributionMode == "copy" {

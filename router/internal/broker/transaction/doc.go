@@ -7,18 +7,18 @@
 // sees, which is completed after the commit and undone by a rollback.
 //
 //	codec.go        declare, discharge, declared and transactional-state
-//	errors.go       what a client hears of a failed commit
+//	errors.go       the errors that a client gets for a failed commit
 //	pending.go      messages that the discharge waits for
 //	coordinator.go  the link on which a client controls local transactions
-//	plain.go        transfers and outcomes on links that lead to no broker
-//	holding.go      what one transaction has of those, and its commit
-//	outbox.go       its messages for one target
-//	receivers.go    whether they have receivers
-//	outcome.go      what becomes of them after an outcome
+//	plain.go        transfers and outcomes on plain links, which are not routed to a broker
+//	holding.go      the messages and outcomes that one transaction holds, and their commit
+//	outbox.go       the held messages for one target
+//	receivers.go    whether held messages have receivers
+//	outcome.go      what an outcome means for a message that a commit has forwarded
 //	retirement.go   outcomes that go to the broker through an auto-link
-//	states.go       what can happen to a transaction
+//	states.go       the states and events of a transaction
 //	table.go        the transactions of one connection
-//	transaction.go  one of them, with its work
+//	transaction.go  one transaction, with its work
 //
 // Everything is guarded by the lock of the client's connection, and callbacks run under it.
 package transaction

@@ -2,8 +2,8 @@ package transaction
 
 import "fmt"
 
-// ForbidEach calls f once for each transition, which the table forbids meanwhile, as if it had a defect.
-// It is only for the tests in router/internal/assembly/containment.
+// ForbidEach calls f once for each allowed transition. During the call that transition is forbidden, as if the table had a
+// defect. It is only for the tests in router/internal/assembly/containment.
 func ForbidEach(f func(transition string)) {
 	for s := range transitions {
 		for e, next := range transitions[s] {

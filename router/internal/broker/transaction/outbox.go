@@ -13,18 +13,18 @@ import (
 	"sluice/links"
 )
 
-// A message is one that a client has sent in a transaction.
+// A message is a message that a client has sent in a transaction, and that the router holds.
 type message struct {
 	frames  [][]byte // payloads, as they have arrived
 	format  uint32
 	size    int64  // bytes
 	cost    int64  // memory that is charged for it
-	number  int    // in its outbox
+	number  int    // position in its outbox, which keeps the order on a retry
 	reply   bool   // it is for a reply address
 	expires bool   // it has a ttl
-	to      string // of an anonymous link, from the time that it is sent
+	to      string // the address of a message from an anonymous link; set when it is sent
 
-	receivers Receivers // nil unless the commit needs one
+	receivers Receivers // nil unless the commit needs the address to have a receiver
 }
 
 // An outbox has the messages of one transaction for one target. At the commit it sends them over a loopback link, as the
@@ -36,14 +36,14 @@ type outbox struct {
 	link    *links.Receiver
 
 	queue    []*message // not sent yet
-	released []*message // wait for another attempt
+	released []*message // waiting for another attempt
 	sent     map[amqp.DeliveryNumber]*message
 	nextID   amqp.DeliveryNumber
 
-	left    int // messages in all three
-	replies int // of those
+	left    int // number of messages in queue, released and sent
+	replies int // how many of these are replies
 
-	detached bool // it only waits for the outcomes of those in sent, to count the losses
+	detached bool // the link has ended; outcomes for sent are awaited only to count losses
 }
 
 func (o *outbox) add(m *message) {
@@ -65,7 +65,7 @@ func (o *outbox) attach() (reason string) {
 		return fmt.Sprintf("%s takes no messages: %s", describe(o.info), refusal.Description)
 	}
 	o.link, o.sent = link, make(map[amqp.DeliveryNumber]*message)
-	link.Overdraw() // see detach
+	link.Overdraw() // detach may send the last messages without credit
 	h.conn.Loopback(link, "transaction", o)
 	link.Begin()
 	return ""
@@ -114,8 +114,9 @@ func (o *outbox) sendNext(ep *transport.Endpoint) {
 	}
 }
 
-// awaited reports whether the commit waits for the outbox: for the outcomes of its messages, and for credit for its replies
-// unless nobody is there to give it.
+// awaited reports whether the commit has to wait for the outbox. It waits for the outcomes of ordinary messages. For replies
+// it waits only for the credit to send them, and not even for that if a reply has been released or the link's credit gate is
+// closed.
 func (o *outbox) awaited() bool {
 	return o.left > o.replies || len(o.queue) > 0 && len(o.released) == 0 && o.link.Gate() != links.GateClosed
 }
@@ -127,7 +128,7 @@ func (o *outbox) retry() {
 		slices.SortFunc(o.queue, byNumber)
 	}
 	if len(o.queue) > 0 {
-		o.link.Relieve() // the connection does so only for its own links
+		o.link.Relieve() // the connection does not call Relieve for a loopback link
 	}
 }
 
@@ -170,10 +171,11 @@ func (o *outbox) Disposed(first amqp.DeliveryNumber, n int, state messaging.Deli
 	}
 }
 
-// committed reports whether m is the router's to deliver, whatever becomes of it: the broker has committed, or the commit does not wait for it.
+// committed reports whether the router is responsible for delivering m, because a failure can no longer roll it back: the
+// transaction is a broker's, or m is a reply, for which the commit does not wait.
 func (o *outbox) committed(m *message) bool { return m.reply || !o.holding.x.id.Local() }
 
-// remove ends a message that has its last outcome. Why is empty unless it has failed.
+// remove takes a message that has its final outcome off the counts. Why is empty unless the message has failed.
 func (o *outbox) remove(m *message, why string) {
 	if o.left--; m.reply {
 		o.replies--
@@ -184,7 +186,8 @@ func (o *outbox) remove(m *message, why string) {
 	o.holding.progressed()
 }
 
-// lose counts the committed ones among messages that are dropped. The others fail their commit.
+// lose counts and logs dropped messages as lost if committed is true for them. The other messages are not counted, because
+// they fail their commit.
 func (o *outbox) lose(messages []*message, cause Loss, why string) {
 	type kind struct {
 		to    string
@@ -221,7 +224,7 @@ func (o *outbox) oldest() *message {
 	return slices.MinFunc(all, byNumber)
 }
 
-// address is where m goes.
+// address returns the address that m is sent to.
 func (o *outbox) address(m *message) string {
 	if to := cmp.Or(o.info.Address, m.to); to != "" {
 		return to
@@ -233,8 +236,8 @@ func (o *outbox) address(m *message) string {
 // describe names the address of m.
 func (o *outbox) describe(m *message) string { return fmt.Sprintf("%.256q", o.address(m)) }
 
-// detach ends the link. With flush, the remaining messages get a last attempt first, without credit: the address then bounds
-// them like those of any sender that leaves.
+// detach ends the loopback link. With flush, the remaining messages are first sent without credit, as a last attempt. The
+// address then limits them like the messages of any sender that leaves.
 func (o *outbox) detach(flush bool) {
 	if o.link == nil {
 		return

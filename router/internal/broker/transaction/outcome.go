@@ -18,10 +18,10 @@ const (
 
 // A verdict is what an outcome means for a message that a commit has forwarded.
 type verdict struct {
-	why   string // it has failed; empty if it has not
-	cause Loss   // if it is dropped for that
+	why   string // how the message has failed; empty if it has not
+	cause Loss   // how the message is counted if it is dropped for this outcome
 	again repeat
-	taken bool // a receiver may have taken it. On a topic, the rejection of one hides that others have accepted.
+	taken bool // a receiver may have taken it; on a topic, one receiver's rejection hides that others have accepted
 }
 
 // A repeat says when a message is sent again.
@@ -29,7 +29,7 @@ type repeat uint8
 
 const (
 	notAgain    repeat = iota
-	ifCommitted        // else the commit fails
+	ifCommitted        // only if outbox.committed is true; otherwise the commit fails
 	always
 )
 

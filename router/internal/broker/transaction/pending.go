@@ -6,20 +6,22 @@ import (
 	"sluice/amqp/clock"
 )
 
-// pending counts messages of anonymous links that may be for a broker, and are neither held nor settled yet. The
-// discharge waits for them. Whoever has one ends it if its sender keeps the discharge waiting: see Waited.
+// pending counts the things that a discharge has to wait for. These are messages that may be for a broker and are neither
+// held nor settled yet (package ondemand), and the wait for receivers (receivers.go). The owner of a pending message uses
+// Waited to end the message if its sender keeps the discharge waiting too long.
 type pending struct {
 	count int
-	then  func() // nil while no discharge waits
-	since int64  // when it came, by clock.Now
+	then  func() // continues the discharge; nil while no discharge waits
+	since int64  // when the discharge began to wait, by clock.Now
 
-	overdue bool // see StopWaiting
+	overdue bool // StopWaiting was called while something was pending
 }
 
 // AddPending makes the discharge wait for a call of DonePending.
 func (x *Transaction) AddPending() { x.pending.count++ }
 
-// DonePending ends the wait of one AddPending. Whoever has to call Fail does so first.
+// DonePending ends the wait of one AddPending. A caller that has to fail the transaction must call Fail first, because the
+// discharge may go on at once.
 func (x *Transaction) DonePending() {
 	p := &x.pending
 	if p.count--; p.count == 0 && p.then != nil {
@@ -63,7 +65,8 @@ func (x *Transaction) Waited(now int64) time.Duration {
 	return time.Duration(now - x.pending.since)
 }
 
-// StopWaiting fails the transaction, and has the links ended on which its messages are still pending. X may be nil.
+// StopWaiting fails the transaction and marks it as Overdue, if anything is pending. Package ondemand then ends the links
+// that still have its messages. X may be nil.
 func (x *Transaction) StopWaiting(reason string) {
 	if x.Pending() {
 		x.pending.overdue = true
@@ -71,10 +74,11 @@ func (x *Transaction) StopWaiting(reason string) {
 	}
 }
 
-// Overdue reports whether StopWaiting has been called.
+// Overdue reports whether StopWaiting has been called while something was pending.
 func (x *Transaction) Overdue() bool { return x.pending.overdue }
 
-// Withdraw tells that the transaction will be rolled back, so that what is pending need not be sent. X may be nil.
+// Withdraw is called when the transaction is going to be rolled back. If messages are pending, it fails the transaction, so
+// that they need not be sent. X may be nil.
 func (x *Transaction) Withdraw() {
 	if x != nil && x.pending.count > 0 {
 		x.Fail("the client has ended it")

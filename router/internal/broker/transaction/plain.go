@@ -20,7 +20,7 @@ import (
 type Limits struct {
 	// Timeout is how long a transaction may hold something before its discharge, and how long its commit may make no progress.
 	Timeout time.Duration
-	// Bytes is the most memory of what all transactions hold.
+	// Bytes is the maximum memory for the messages and outcomes that all transactions of the connection hold together.
 	Bytes int64
 }
 
@@ -28,37 +28,37 @@ const (
 	defaultTimeout = time.Minute
 	defaultBytes   = 64 << 20
 
-	// About the bytes that are needed to keep track of a message, a frame, an outcome and an outbox.
+	// Approximate bytes that are needed to keep track of a message, a frame, an outcome and an outbox.
 	messageCost = 128
 	frameCost   = 32
 	outcomeCost = 96
 	outboxCost  = 4 << 10
 
-	// maxEnvelope is the most bytes of a message that are searched for its properties, as in package links.
+	// maxEnvelope is the maximum number of bytes of a message that are searched for its properties, as in package links.
 	maxEnvelope = 64 << 10
 )
 
-// Addresses is where the plain links of a connection lead.
+// Addresses gives Plain access to the addresses to which the plain links of a connection lead.
 type Addresses interface {
-	// CheckSize returns the error that ends the link or the connection of a message of this size; nil if it may be so large.
+	// CheckSize returns nil if a message may have this size, and otherwise the error that ends its link or connection.
 	CheckSize(bytes int64) error
 	// CheckSend returns why a message cannot be sent in a transaction, as far as that can be known before it is forwarded.
-	// Otherwise it tells whether the message is for a reply address.
+	// Otherwise it reports whether the message is for a reply address.
 	CheckSend(link links.Info, m Envelope, local bool) (reply bool, refusal *amqp.Error)
-	// Follow returns the receivers of a message that CheckSend has passed; nil if its commit can begin without them.
-	// Changed is their notification, and is called under any locks.
+	// Follow starts tracking the receivers of a message that has passed CheckSend. It returns nil if the commit can begin
+	// without a receiver. Changed is the notification that Receivers.Present promises, and may be called under any locks.
 	Follow(link links.Info, m Envelope, local bool, changed func()) Receivers
 	// CheckReceive returns why messages of the link cannot be held for a transaction: they come from a broker.
 	CheckReceive(link links.Info, local bool) *amqp.Error
-	// Open returns a link that leads where the client's does, or did. It must be bound.
+	// Open returns a new incoming link to the target of the client's link, which may have ended. The caller must bind it.
 	Open(link links.Info) (*links.Receiver, *amqp.Error)
 	// Lost counts and logs messages that are dropped after their commit.
 	Lost(to string, n int, cause Loss, why string)
-	// Leftovers answers for the messages that outlast the connection.
+	// Leftovers returns the account that is charged for messages that outlast the connection.
 	Leftovers() leftover.Account
 }
 
-// An Envelope is what Addresses needs to know of a message. It is borrowed.
+// An Envelope holds the fields of a message that Addresses needs. Its slices are borrowed from the message.
 type Envelope struct {
 	To, UserID  []byte
 	Annotations []byte // the section of message annotations
@@ -74,7 +74,7 @@ type Plain struct {
 	limits    Limits
 
 	closed   bool                         // the connection has ended
-	bytes    int64                        // charged to the connection
+	bytes    int64                        // memory that all holdings have charged to the connection
 	arriving map[*links.Receiver]*arrival // messages between their first and last frame
 	sending  map[*holding]struct{}        // committed, with messages that have no outcome yet
 }
@@ -82,7 +82,7 @@ type Plain struct {
 // An arrival is a message whose frames are arriving.
 type arrival struct {
 	id      ID
-	done    func()   // see Begun
+	done    func()   // the result of Begun; called after the last frame
 	holding *holding // nil if the message is refused
 	message *message
 	settled bool
@@ -102,10 +102,11 @@ func (p *Plain) Usage() (open int, bytes int64) {
 	return len(p.table.open), p.bytes
 }
 
-// Timeout is that of the Limits.
+// Timeout returns Limits.Timeout, or its default.
 func (p *Plain) Timeout() time.Duration { return p.limits.Timeout }
 
-// Close tells that the connection has ended. What is committed is still delivered. P may be nil.
+// Close records that the connection has ended, and rolls back the transactions whose commit has not begun. Committed
+// messages are still delivered. P may be nil.
 func (p *Plain) Close() {
 	if p == nil {
 		return
@@ -123,11 +124,12 @@ func (p *Plain) Close() {
 
 const clientGone = "the client has disconnected"
 
-// minLimit is what the transactions of a connection may hold however short memory is.
+// minLimit is the number of bytes that the transactions of a connection may hold even when memory is short.
 const minLimit = 8 << 10
 
-// limit is the most bytes that may be held now. They do not use up the connection's memory quota, since only the discharge frees
-// them, and that must get through. So the limit leaves the last quarter of the memory to what forwards them, but for small transactions.
+// limit returns the maximum number of bytes that the connection's transactions may hold now. Held bytes do not use up the
+// connection's memory quota, because only the discharge frees them, and the discharge must get through. So this limit itself
+// has to leave the last quarter of the memory for forwarding, except for small transactions.
 func (p *Plain) limit(conn *transport.Conn) int64 {
 	memory := conn.Holder().Pool()
 	switch {
@@ -174,7 +176,8 @@ func (p *Plain) Transfer(r *links.Receiver, t *frames.Transfer, payload []byte) 
 	return nil
 }
 
-// Hold is Transfer for a whole message that has arrived earlier. It takes the message, and returns what its sender is told.
+// Hold does the work of Transfer for a complete message that has arrived earlier. It takes ownership of message, and returns
+// the delivery state for the sender.
 func (p *Plain) Hold(r *links.Receiver, state messaging.DeliveryState, message []byte) messaging.DeliveryState {
 	a := p.begin(r, &frames.Transfer{State: state})
 	if a.message.size = int64(len(message)); a.holding.reserve(a.message, a.message.size+frameCost) {
@@ -194,7 +197,7 @@ func (p *Plain) begin(r *links.Receiver, t *frames.Transfer) *arrival {
 	return a
 }
 
-// arrived puts a complete message into its outbox, and returns what its sender is told.
+// arrived puts a complete message into its outbox, or refuses it, and returns the delivery state for the sender.
 func (p *Plain) arrived(x *Transaction, r *links.Receiver, a *arrival) messaging.DeliveryState {
 	if a.done(); x.Active() && a.holding.open() {
 		envelope, refusal := a.message.envelope()
@@ -301,8 +304,9 @@ var _ interface {
 	RecallJobs(*links.Sender)
 } = (*Plain)(nil)
 
-// HoldsJob is for links.Sender.UncommittedSince. A job counts as younger by what its transaction may last beyond the
-// queue's timeout. A transaction that has timed out still counts.
+// HoldsJob reports whether a transaction that the client has not discharged has held a job from s since the time limit or
+// longer. It serves links.Sender.UncommittedSince. If the transaction's timeout is longer than the queue's, the job counts
+// as younger by the difference. A transaction that has timed out still counts.
 func (p *Plain) HoldsJob(s *links.Sender, limit int64) bool {
 	for _, x := range p.table.open {
 		if job, has := x.holding.firstJob(s); has && job.since+int64(x.holding.timeout-job.timeout) <= limit {
@@ -312,7 +316,8 @@ func (p *Plain) HoldsJob(s *links.Sender, limit int64) bool {
 	return false
 }
 
-// RecallJobs is for links.Sender.Recall.
+// RecallJobs fails the transactions that hold jobs from s, unless the client has discharged them. It serves
+// links.Sender.Recall.
 func (p *Plain) RecallJobs(s *links.Sender) {
 	for _, x := range p.table.open {
 		if _, has := x.holding.firstJob(s); has {

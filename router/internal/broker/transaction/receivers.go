@@ -7,20 +7,23 @@ import (
 	"sluice/links"
 )
 
-// Some commits must not begin unless their messages have receivers: a broker's cannot be undone, and an address may be set
-// to fail fast. A transaction follows the receivers of such addresses from its first message to its end.
+// Some commits must not begin unless their messages have receivers: a broker's commit cannot be undone, and an address may
+// be configured to fail fast. A transaction tracks the receivers of such an address from its first message to that address
+// until the transaction ends.
 
-// Receivers follows the receivers of one address.
+// Receivers tracks the receivers of one address.
 type Receivers interface {
-	// Present reports whether there is one. A provisional no is followed by a notification.
+	// Present reports whether the address has a receiver. If it has none and provisional is true, a receiver may still be
+	// found, and the callback that was passed to Addresses.Follow will be called.
 	Present() (has, provisional bool)
 	Close()
 }
 
-// receiversCost is about the bytes that following an address takes, without its name.
+// receiversCost is the approximate number of bytes that tracking an address takes, without its name.
 const receiversCost = 256
 
-// require follows the receivers of a message's address. It returns nil unless the commit needs them.
+// require starts tracking the receivers of a message's address, if it has not yet. It returns nil unless the commit needs
+// them.
 func (h *holding) require(link links.Info, e Envelope) Receivers {
 	to := targetOf(link)
 	to.address = cmp.Or(to.address, string(e.To))
@@ -59,7 +62,7 @@ func (h *holding) missingReceiver() (reason string, provisional bool) {
 	return reason, provisional
 }
 
-// awaitReceivers makes the discharge wait while that reason is provisional. H may be nil.
+// awaitReceivers makes the discharge wait while the result of missingReceiver is provisional. H may be nil.
 func (h *holding) awaitReceivers() {
 	if !h.open() || h.awaitsReceivers {
 		return
@@ -70,7 +73,7 @@ func (h *holding) awaitReceivers() {
 	}
 }
 
-// receiversChanged lets a waiting discharge look again.
+// receiversChanged lets a waiting discharge check the receivers again.
 func (h *holding) receiversChanged() {
 	if h.awaitsReceivers {
 		h.awaitsReceivers = false
@@ -78,7 +81,7 @@ func (h *holding) receiversChanged() {
 	}
 }
 
-// closeReceivers is called when the holding has ended.
+// closeReceivers stops tracking receivers when the holding has ended, and releases a discharge that waits for them.
 func (h *holding) closeReceivers() {
 	for _, r := range h.required {
 		r.Close()

@@ -9,10 +9,11 @@ import (
 	"sluice/links"
 )
 
-// A receiver that was attached before the coordinator gets a waypoint's messages through the shared auto-link. What it accepts
-// in a broker's transaction goes back that way, with a ticket: the token of the coordinator link at the broker, the number of the
-// transaction on that link, and the txn-id. The discharge says how many such outcomes there are, and the router at the broker commits
-// only if it has seen them all. A rollback does not wait for them, so the number keeps a late one out of a transaction that reuses the id.
+// A receiver that was attached before the coordinator gets a waypoint's messages through the shared auto-link. When it
+// accepts one in a broker's transaction, the outcome goes back along the auto-link with a ticket: the token of the
+// coordinator link at the broker, the number of the transaction on that link, and the txn-id. The discharge says how many
+// such outcomes there are, and the router at the broker commits only if it has seen them all. A rollback does not wait for
+// them, so the transaction's number keeps a late outcome out of a later transaction that reuses the txn-id.
 
 // TokenSize is the length of a token, which is that of rand.Text.
 const TokenSize = 26
@@ -21,7 +22,7 @@ const TokenSize = 26
 type Ticket struct {
 	Token  string // empty if that router takes no tickets
 	Number uint64 // how many transactions the broker has declared on the coordinator link, up to this one
-	ID     ID     // at the broker
+	ID     ID     // the txn-id at the broker
 }
 
 const numberSize = 8
@@ -54,9 +55,10 @@ func (x *Transaction) Retired() uint64 {
 	return x.retired
 }
 
-// retireAtBroker sends the outcome of a waypoint's messages to the broker, and reports whether it has. If the broker cannot
-// take it, the transaction fails with the refusal. Other outcomes than accepted are held until the commit: Artemis ignores
-// them in a transaction, and the messages would stay with the auto-link for as long as that lasts.
+// retireAtBroker sends an accepted outcome for a waypoint's messages to the broker with a ticket, and reports whether it
+// has. If the transaction has no ticket, it fails with refusal; it also fails if the outcome cannot reach the broker. Other
+// outcomes are held until the commit: Artemis ignores them in a transaction, and the messages would stay with the auto-link
+// for as long as that link lasts.
 func (x *Transaction) retireAtBroker(link links.Info, c links.HeldCopy, outcome messaging.DeliveryState, refusal *amqp.Error) bool {
 	switch {
 	case x.ticket.Token == "":

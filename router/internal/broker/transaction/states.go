@@ -1,10 +1,10 @@
 package transaction
 
-// A state says how far a Transaction has got.
+// A state is a stage in the life of a Transaction.
 type state uint8
 
 const (
-	never      state = iota // marks what cannot happen
+	never      state = iota // marks a forbidden transition
 	active                  // it takes work
 	failed                  // it can only be rolled back; its work is undone already
 	deciding                // the commit is with the coordinator
@@ -13,7 +13,7 @@ const (
 	stateCount
 )
 
-// An event is what happens to a Transaction.
+// An event causes a Transaction to change its state. The comments name the method that raises it.
 type event uint8
 
 const (
@@ -25,13 +25,13 @@ const (
 	eventCount
 )
 
-// transitions says what follows. What is not there cannot happen.
+// transitions gives the next state for each state and event. A missing entry is never, which forbids the event.
 var transitions = [stateCount][eventCount]state{
 	active: {partFailed: failed, commitAsked: deciding, rolledBack: over},
 	failed: {partFailed: failed, commitAsked: failed, rolledBack: over},
 	// It is too late to fail, and a second commit is refused.
 	deciding: {partFailed: deciding, commitAsked: deciding, committed: completing, rolledBack: over},
-	// What is committed is completed, also if the client or its coordinator link goes.
+	// A committed transaction is completed even if the client or its coordinator link goes.
 	completing: {partFailed: completing, commitAsked: completing, committed: completing, completed: over, rolledBack: completing},
 	// The coordinator's answer may cross the end of its link.
 	over: {partFailed: over, commitAsked: over, committed: over, rolledBack: over},
@@ -45,8 +45,9 @@ func (e event) String() string {
 	return [...]string{"part failed", "commit asked", "committed", "completed", "rolled back"}[e]
 }
 
-// step lets e happen, and returns the state before it. A forbidden event costs the connection, and step returns never.
-// The connection is not closed at once, so the transaction ends here: it must not be committed without a part of its work.
+// step applies the event e, and returns the previous state. A forbidden event is an internal error, which closes the
+// connection, and step returns never. The connection is not closed at once, so the transaction ends here: it must not be
+// committed without a part of its work.
 func (x *Transaction) step(e event) (was state) {
 	was = x.state
 	if next := transitions[was][e]; next != never {

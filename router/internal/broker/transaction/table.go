@@ -9,11 +9,11 @@ import (
 	"sluice/amqp/transport"
 )
 
-// maxOpen is the most transactions that one connection may have open. JMS has one for each transacted session, and
-// briefly two. Further declares are refused.
+// maxOpen is the maximum number of transactions that one connection may have open. JMS has one for each transacted session,
+// and briefly two. Further declares are refused.
 const maxOpen = 4096
 
-// localPrefix begins the id of each local transaction, so that one is recognized even after its discharge.
+// localPrefix begins the id of each local transaction, so that a local transaction is recognized even after its discharge.
 const localPrefix = "sluice-local:"
 
 // A Table has the open transactions of one client connection. The zero value is ready for use. A nil Table, which is that of a
@@ -72,8 +72,8 @@ func (t *Table) Of(s messaging.DeliveryState) *Transaction {
 	return t.open[ID(id)]
 }
 
-// ToBroker is asked before a delivery state of the client goes to a broker for this address. If the state names a local
-// transaction, that fails, and ToBroker returns the reason: the state must not go on.
+// ToBroker is called before a delivery state of the client goes to a broker for this address. If the state names a local
+// transaction, ToBroker fails that transaction and returns the reason, and the caller must not pass the state on.
 func (t *Table) ToBroker(s messaging.DeliveryState, address string) *amqp.Error {
 	if s.Kind != messaging.StateTransactional {
 		return nil
@@ -87,7 +87,7 @@ func (t *Table) ToBroker(s messaging.DeliveryState, address string) *amqp.Error 
 	return refusal
 }
 
-// ErrAtBroker refuses an address at a broker in a local transaction.
+// ErrAtBroker returns the error for the use of a broker's address in a local transaction.
 func ErrAtBroker(address string) *amqp.Error {
 	return amqp.Errorf(amqp.CondNotAllowed, "%.256q is at a broker, which cannot take part in a transaction of the router; "+
 		"to use the broker's transactions, add a linkRoute with prefix: $coordinator to the router's configuration", address)

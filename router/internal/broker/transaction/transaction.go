@@ -17,21 +17,21 @@ type Work interface {
 	Rollback()
 }
 
-// A Transaction is the record of one transaction. Fail and Rollback do nothing on a nil one.
+// A Transaction is the record of one transaction. Fail and Rollback do nothing on a nil Transaction.
 type Transaction struct {
 	table  *Table
 	id     ID
-	link   *transport.Endpoint // to its coordinator
+	link   *transport.Endpoint // the client's link to the coordinator
 	state  state
-	reason string // why it has failed; the first one counts
+	reason string // why it has failed; the first reason is kept
 	work   []Work // neither completed nor undone, in the order of enlistment
 
-	incomplete int // messages that are not pending, and whose last frame has not arrived
+	incomplete int // number of messages whose last frame has not arrived, apart from pending ones
 	pending    pending
-	brokerID   ID // empty if it is id
+	brokerID   ID // the txn-id at the broker after a move; empty if it is the same as id
 
-	ticket  Ticket // see retirement.go
-	retired uint64 // outcomes that have left with it
+	ticket  Ticket // sent with outcomes that reach the broker through an auto-link (retirement.go)
+	retired uint64 // number of outcomes that have left with the ticket
 
 	holding   *holding // its work on plain links, which is among work; nil for none
 	inDoubt   bool     // it has ended without the answer to its commit
@@ -113,8 +113,8 @@ func (x *Transaction) Commit(done func(*amqp.Error)) {
 	}
 }
 
-// completeNext completes one Work after the other. When one fails in a local transaction, the rest is undone. A broker
-// has committed its part by then, so as much as possible of the router's is completed, too.
+// completeNext completes the remaining Work in order, and then calls done. If a Work fails in a local transaction, the rest
+// is undone. In a broker's transaction the rest is still completed, because the broker has already committed its part.
 func (x *Transaction) completeNext(done func(*amqp.Error)) {
 	if len(x.work) == 0 {
 		x.step(completed)
@@ -135,7 +135,7 @@ func (x *Transaction) completeNext(done func(*amqp.Error)) {
 	})
 }
 
-// result is what the client hears of a commit whose work is done.
+// result returns the error for the client after the work of a commit is done, or nil if it has succeeded.
 func (x *Transaction) result() *amqp.Error {
 	switch {
 	case x.reason == "":
@@ -159,7 +159,8 @@ func (x *Transaction) Rollback() {
 	}
 }
 
-// Abandon is Rollback for a transaction whose coordinator will not answer. If that may have committed, the held messages are forwarded.
+// Abandon is Rollback for a transaction whose coordinator will not answer. If the coordinator may have committed, the held
+// messages are forwarded.
 func (x *Transaction) Abandon() {
 	if x != nil {
 		x.inDoubt = x.state == deciding

@@ -6,7 +6,8 @@ import (
 	"sluice/router/internal/broker/transaction"
 )
 
-// enterBalance counts a message, unless another router has done so.
+// enterBalance counts an arriving message in the balance of its address. The balance is not opened for a coordinator link,
+// or if the peer is a router, which has counted the message already.
 func (r *Receiver) enterBalance() {
 	if !r.used && r.relay.coordinator == nil && !r.toRouter() {
 		r.balance.Open(r.conn, r.relay.request.Info.Address)
@@ -15,7 +16,7 @@ func (r *Receiver) enterBalance() {
 	r.balance.Enter()
 }
 
-// noteFate keeps the outcome that the sender is told, which counts when the delivery is settled.
+// noteFate records the outcome that is sent to the sender. It is counted in the balance when the delivery is settled.
 func (d *received) noteFate(state messaging.DeliveryState) {
 	if state.Kind == messaging.StateTransactional {
 		_, state, _ = transaction.ParseState(state) // a malformed one has no outcome
@@ -32,7 +33,8 @@ func (d *received) noteFate(state messaging.DeliveryState) {
 	}
 }
 
-// countSettled is for a frame of a message that has no delivery, because it was settled or aborted from the start.
+// countSettled counts the end of a message in the balance if f is its last frame. It is for messages that have no delivery,
+// because they were settled or aborted from the first frame.
 func (r *Receiver) countSettled(f *frame) {
 	switch {
 	case f.Aborted:

@@ -9,14 +9,14 @@ import (
 	"sluice/router/internal/broker/tether"
 )
 
-// A Conflict says what a link does when another one uses its name at the next hop. With all but
-// Rename the name is that of a durable terminus, so the link first waits for one that is detaching.
+// A Conflict says what a link does when another one uses its name at the next hop. For all values but Rename, the name
+// belongs to a durable terminus, so the link first waits if the other link is already detaching.
 type Conflict uint8
 
 const (
 	// Rename attaches the link under its alias.
 	Rename Conflict = iota
-	// Join does the same for a subscription that many clients share.
+	// Join also uses the alias. It is for a subscription that many clients share.
 	Join
 	// Replace detaches the other link: a client has come back before the router has noticed that
 	// it had gone (§2.6.1).
@@ -29,7 +29,7 @@ const (
 // hop has answered the detach, on all connections to one broker. The zero value is empty, and it
 // is safe for concurrent use.
 type Claims struct {
-	mu   lock.Mutex[Claims] // guards held, and the waiting of each claim
+	mu   lock.Mutex[Claims] // guards held, and the field waiting of each claim
 	held map[claimKey]*claim
 }
 
@@ -38,7 +38,7 @@ type claimKey struct {
 	name string
 	role amqp.Role
 
-	tenant string // see end.tenant
+	tenant string // the result of end.tenant
 }
 
 type claim struct {
@@ -47,7 +47,8 @@ type claim struct {
 	waiting []*end
 }
 
-// acquire claims a name for e. If another end has it, e waits for that one, which is returned.
+// acquire claims a name for e, and returns nil. If another end holds the name, acquire adds e to the waiting ends and
+// returns the holder.
 func (cs *Claims) acquire(key claimKey, e *end) (rival *end) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -97,7 +98,8 @@ func (e *end) claimName() bool {
 	return rival == nil
 }
 
-// tenant is that of the client, if the next router is told of it. Links of two tenants then do not compete for a name.
+// tenant returns the client's tenant if the next hop is a router to which the tenant is passed on, and otherwise "". Links
+// of two tenants then do not compete for a name.
 func (e *end) tenant() string {
 	if c := e.relay.request.Client; c != nil && tether.Negotiated(e.conn) {
 		return c.Tenant
@@ -105,13 +107,14 @@ func (e *end) tenant() string {
 	return ""
 }
 
-// A namesake is a link that has the name which another one wants.
+// A namesake is a link that has the name that a new link wants.
 type namesake interface {
 	giveWay()
 	tenant() string
 }
 
-// contest tells the holder of a name that another end waits for it.
+// contest is called on the holder of a name, under the lock of its connection, when newcomer waits for that name. The holder
+// gives way if the newcomer's Conflict is Replace. Otherwise the newcomer gets postNameInUse, unless the holder has ended.
 func (e *end) contest(newcomer *end) {
 	switch q := &newcomer.relay.request; {
 	case e.state == ended: // it has released the name, or will
@@ -133,7 +136,8 @@ func (e *end) nameInUse() {
 		"another connection with the same client ID is using this durable subscription; close it, or give each connection its own client ID"))
 }
 
-// giveWay detaches the link at the next hop, where the terminus stays, for another link of its name.
+// giveWay frees the link's name for another link. It detaches the link at the next hop without closing it, so that the
+// terminus stays.
 func (e *end) giveWay() {
 	if e.state == ended {
 		return

@@ -15,21 +15,21 @@ import (
 	"sluice/router/qd"
 )
 
-// A coordinator reads the declares and discharges on a relay to a broker's transaction coordinator. It outlives the
-// client's link until it has rolled back what that has left open.
+// A coordinator reads the declares and discharges on a relay to a broker's transaction coordinator. It outlives the client's
+// link until it has rolled back the transactions that the client has left open.
 type coordinator struct {
 	relay *Relay
 
 	// Guarded by the lock of the near connection.
-	open       map[*txn]struct{} // declared, and their discharge is not answered
-	declares   uint64            // successful ones; every router on the path counts the same
-	unanswered int               // requests
-	head       frames.Transfer   // of a request that comes in several frames
-	partial    []byte            // what has come of it
+	open       map[*txn]struct{} // transactions that are declared, and whose discharge is not answered
+	declares   uint64            // number of successful declares; every router on the path has the same count
+	unanswered int               // number of requests without an answer
+	head       frames.Transfer   // the first transfer of a request that comes in several frames
+	partial    []byte            // the payload of that request so far
 	phase      coordinatorPhase
 	postponed  []frame         // requests that wait for a possible move
-	move       *move           // while it waits to take the link over from another coordinator
-	deadline   transport.Timer // while it is abandoned
+	move       *move           // set while this coordinator waits to take the link over from another
+	deadline   transport.Timer // calls stopWaiting; runs in the phase abandoned
 
 	// Guarded by the lock of the far connection.
 	ordered  bool // the next hop is a router that offers wire.CapOrdered
@@ -44,7 +44,7 @@ type coordinatorPhase uint8
 
 const (
 	serving   coordinatorPhase = iota // the client's link is there
-	abandoned                         // it has gone; the far end is needed for rollbacks and answers
+	abandoned                         // the client's link has gone; the far end is needed for rollbacks and answers
 	closed                            // the far end has gone, or may go
 )
 
@@ -58,7 +58,8 @@ type request struct {
 	rolledBack *string
 }
 
-// meet reads the answer of the next hop, and makes it that of this router.
+// meet reads the router capabilities (wire.CapOrdered and the token) in the attach with which the next hop has answered. It
+// removes them, and adds this router's own if the near peer is a router too.
 func (c *coordinator) meet(a *frames.Attach) {
 	r := c.relay
 	c.ordered = slices.Contains(a.OfferedCapabilities, amqp.Symbol(wire.CapOrdered+r.far.conn.Remote().ContainerID))
@@ -85,7 +86,8 @@ func (e *end) toRouter() bool {
 	return slices.Contains(e.conn.Config().OfferedCapabilities, qd.CapStreaming) // offered only to routers
 }
 
-// assemble joins the frames of a request. When it returns true, f is the whole message. Otherwise it has taken f.
+// assemble joins the frames of a request. When it returns true, f is the complete message. Otherwise it has consumed f and
+// released its payload.
 func (c *coordinator) assemble(f *frame) (whole bool, err *amqp.Error) {
 	r := &c.relay.in
 	switch {
@@ -123,7 +125,8 @@ func (c *coordinator) payload(message []byte) buffers.Slice {
 	return chunk.Slice(0, copy(chunk.Bytes(), message))
 }
 
-// admit reads a request of the client. What it refuses does not reach the broker.
+// admit decodes a request of the client, and begins the discharge if it is one. A request for which it returns an error does
+// not reach the broker.
 func (c *coordinator) admit(f *frame) *amqp.Error {
 	ts := c.relay.request.Transactions
 	asked, err := transaction.ParseRequest(f.payload.Bytes())
@@ -176,13 +179,13 @@ func (c *coordinator) discharge(t *txn, rollback bool) {
 	})
 }
 
-// rollBack queues a discharge of the router's own.
+// rollBack queues a rollback of t that the client has not asked for.
 func (c *coordinator) rollBack(t *txn) {
 	c.discharge(t, true)
 	c.ask(t, transaction.Request{Discharge: true, ID: t.brokerID, Fail: true})
 }
 
-// ask queues a request of the router's own.
+// ask queues a request that the router makes itself. T is nil for a declare.
 func (c *coordinator) ask(t *txn, asked transaction.Request) {
 	r := &c.relay.in
 	c.unanswered++
@@ -207,7 +210,8 @@ func (q *request) waits() bool {
 	return q != nil && q.txn != nil && (q.txn.pending.Load() > 0 || q.coordinator.tickets.await(q.txn))
 }
 
-// decide makes a rollback of a commit whose transaction has failed. The far end calls it just before it writes f.
+// decide is called by the far end just before it writes f. It turns a commit into a rollback if the transaction has failed.
+// It also encodes the discharge again if the transaction has moved, or has outcomes with tickets.
 func (q *request) decide(f *frame) {
 	t, c := q.txn, q.coordinator
 	if c.used = true; t == nil {
@@ -229,7 +233,8 @@ func (q *request) decide(f *frame) {
 	}
 }
 
-// answered posts the answer of the next hop to the near end, and reports whether p is one.
+// answered posts the answer of the next hop to the near end, and reports whether p is an answer: settled, or with a terminal
+// state.
 func (q *request) answered(d *delivery, p *transport.Disposition) bool {
 	s := &d.relay.out
 	if !p.Settled && !p.State.IsTerminal() {
@@ -339,13 +344,14 @@ func rejection(s messaging.DeliveryState) (err *amqp.Error) {
 	return err
 }
 
-// inDoubt ends the client's link, because no outcome would tell it the truth about its commit.
+// inDoubt detaches the client's link when it is unknown whether t was committed, because no outcome can express that.
 func (c *coordinator) inDoubt(t *txn, why string) {
 	t.record.Abandon()
 	c.relay.near.ep.Detach(true, amqp.Errorf(amqp.CondInternalError, "the transaction may have been committed or not: %s", why))
 }
 
-// reply settles the client's request, if it has made one and is still there.
+// reply settles the client's request with answer. It does nothing for a request of the router, or if the client's link has
+// ended.
 func (q *request) reply(answer messaging.DeliveryState) {
 	r := &q.coordinator.relay.in
 	if q.d == nil || r.state == ended {
@@ -382,8 +388,9 @@ func (c *coordinator) EndBatch() {
 	}
 }
 
-// stopWaiting ends the links whose messages still hold a discharge up, so that a rollback is written before the far end gives up.
-// Otherwise the broker would keep the transaction, and the messages accepted in it, for as long as the shared connection lasts.
+// stopWaiting ends the links whose messages still delay a discharge, so that a rollback is written before the far end gives
+// up. Otherwise the broker would keep the transaction, and the messages accepted in it, for as long as the shared connection
+// lasts.
 func (c *coordinator) stopWaiting() {
 	reason := fmt.Sprintf("a message was incomplete or had no outcome %v after the end of the coordinator link", outcomeTimeout)
 	for t := range c.open {
@@ -407,7 +414,8 @@ func (c *coordinator) closeIfIdle() {
 	}
 }
 
-// lost gives the transactions up, because the far end has gone. The broker, or the router before it, rolls them back.
+// lost gives the open transactions up, because the far end has gone. The broker, or the router in front of it, rolls back
+// the transactions whose discharge it has not received.
 func (c *coordinator) lost() {
 	c.phase = closed
 	c.deadline.Stop()

@@ -6,12 +6,13 @@ import (
 	"sluice/amqp/transport"
 )
 
-// A client such as Qpid JMS writes each message of a transaction by itself. Passed on like that, each costs a write and a
-// wake-up of the broker, and the same again for its outcome. But nobody sees it before the commit, so the client's router
-// passes such messages on in batches, as with TCP_CORK.
+// A client such as Qpid JMS writes each message of a transaction separately. If the router passed them on like that, each
+// would cost a write and a wake-up of the broker, and the same again for its outcome. But no consumer sees the messages
+// before the commit, so the client's router passes them on in batches, as with TCP_CORK.
 
 const (
-	// corkAfter is how many messages of a transaction go on at once. A small transaction has little to gain.
+	// corkAfter is how many messages of a transaction are passed on without delay before batching begins. A small
+	// transaction has little to gain.
 	corkAfter = 8
 	// A batch ends at corkBytes or corkFrames, with the discharge, or after corkTimeout.
 	corkBytes   = 16 << 10
@@ -19,18 +20,19 @@ const (
 	corkTimeout = 2 * time.Millisecond
 )
 
-// A cork delays the news that a Receiver has queued frames. It is guarded by the lock of the near connection.
+// A cork delays the notification to the Sender that the Receiver has queued frames. It is guarded by the lock of the near
+// connection.
 type cork struct {
-	txn      *txn // of the latest frame
-	messages int  // that it has had on the link
-	prompt   int  // so many of them go on at once
+	txn      *txn // the transaction of the latest frame
+	messages int  // number of messages that txn has had on the link
+	prompt   int  // how many messages of txn are passed on without delay
 
-	frames   int // that the Sender has not been told of
-	bytes    int64
-	deadline transport.Timer // runs while there are some
+	frames   int             // number of queued frames of which the Sender has not been notified
+	bytes    int64           // the size of those frames
+	deadline transport.Timer // runs while there are such frames
 }
 
-// holds counts a batch that is being queued, and reports whether the Sender need not hear of it yet.
+// holds counts a batch that is being queued, and reports whether the notification to the Sender can be delayed.
 func (k *cork) holds(r *Receiver) bool {
 	holds := !r.relay.request.FromRouter
 	for i := range r.batch {
@@ -53,7 +55,7 @@ func (k *cork) holds(r *Receiver) bool {
 	return holds && wanted && room
 }
 
-// announce tells the Sender of the batch that has been queued, now or later. First says that the queue was empty.
+// announce notifies the Sender of the batch that has been queued, now or later. First says that the queue was empty.
 func (r *Receiver) announce(first bool) {
 	switch k := &r.cork; {
 	case !first && !k.deadline.Running(): // it has yet to take the earlier ones
@@ -76,6 +78,7 @@ func (r *Receiver) uncork() {
 	}
 }
 
+// flush notifies the Sender of the queued frames now.
 func (r *Receiver) flush() {
 	k := &r.cork
 	k.frames, k.bytes = 0, 0

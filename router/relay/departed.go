@@ -7,20 +7,23 @@ import (
 	"sluice/router/internal/forwarding/leftover"
 )
 
-// A broker may give a new link credit while it takes no frames, or takes them slowly. A sender's messages then outlast
-// its link, and its connection's quota bounds them no longer. Package leftover does, by holding back later senders.
+// A broker may give a new link credit while it takes no frames, or takes them slowly. A sender's messages then outlast its
+// link, and its connection's quota bounds them no longer. Package leftover bounds them instead, by delaying the first credit
+// of later senders.
 
-// leftoverPoll is how often a link that is held back asks again. It may wait for its target or for memory.
+// leftoverPoll is how often a link whose first credit is delayed checks again. It may be waiting for its target or for
+// memory.
 const leftoverPoll = 50 * time.Millisecond
 
-// leftovers is the zero value unless the client sends messages on the relay.
+// leftovers accounts for the messages that a relay still holds after their sender has left. It is the zero value unless the
+// client sends messages on the relay.
 type leftovers struct {
 	account leftover.Routed
-	retry   transport.Timer // of the Receiver
-	charged bool            // by the Sender
+	retry   transport.Timer // calls Receiver.refill; guarded by the lock of the Receiver's connection
+	charged bool            // account has a charge; guarded by the lock of the Sender's connection
 }
 
-// heldBack reports whether the link has to wait for its first credit. If so, refill is called again.
+// heldBack reports whether the link has to wait for its first credit. If so, it schedules another call of refill.
 func (r *Receiver) heldBack() bool {
 	l := &r.relay.leftovers
 	if r.window > 0 || !l.account.Blocked() {

@@ -14,8 +14,9 @@ type Feed struct {
 	sender *links.Sender
 }
 
-// NewFeed returns the feed that attaches s at the next hop. Its methods are called under the lock of the client's connection.
-// So is q.Answer: without an error when s is a destination of its address, and with one when s was refused or has ended.
+// NewFeed returns the feed that attaches s at the next hop. The feed's methods must be called under the lock of the client's
+// connection. The callback q.Answer runs under the same lock: without an error when s has become a destination of its
+// address, and with an error when s was refused or has ended.
 func NewFeed(q Request, s *links.Sender) *Feed {
 	f := &Feed{sender: s}
 	r := &f.relay
@@ -43,8 +44,10 @@ func NewFeed(q Request, s *links.Sender) *Feed {
 	return f
 }
 
-// leaving comes before the outcomes of the link's messages. If the link has lost its broker, a JMS client is disconnected:
-// a send would throw for these outcomes, but after a lost connection the library sends the messages again.
+// leaving is called when the link is about to end, before its messages get their outcomes. If the link has lost its broker,
+// a JMS client is disconnected: these outcomes would make its send throw, but after a lost connection its library sends the
+// messages again. If the link ends for another reason and has its own session, a message that has caused the end is
+// rejected.
 func (f *Feed) leaving(cause *amqp.Error, jms bool) {
 	far := f.relay.far
 	lost := !far.conn.Opened() || hasCondition(cause, amqp.CondConnectionForced) || hasCondition(cause, CondLost)
@@ -63,7 +66,8 @@ func (f *Feed) Begin() { f.relay.place() }
 // Close detaches the link. Answer is not called any more.
 func (f *Feed) Close() { f.relay.near.leave(true) }
 
-// Recall has the messages released that the link has not sent. It takes no others.
+// Recall makes the link leave its address, so that the messages that it has not sent are released. The link stays attached
+// for the outcomes of sent messages, but takes no new ones.
 func (f *Feed) Recall() { f.relay.near.tell(postDrained) }
 
 // feedNear is a Feed under the lock of the client's connection.

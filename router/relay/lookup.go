@@ -13,8 +13,8 @@ import (
 type Lookup struct {
 	Name         string
 	Capabilities []amqp.Symbol // desired
-	// Then gets the source of the subscription, or nil if there is none. It may change the names
-	// in the request, set another Lookup, or refuse the link.
+	// Then is called with the source of the subscription, or nil if there is none. It may change the names in the request,
+	// set another Lookup, or refuse the link.
 	Then func(q *Request, found *messaging.Source) *amqp.Error
 }
 

@@ -8,9 +8,10 @@ import (
 	"sluice/router/internal/broker/transaction"
 )
 
-// A move gives a client's coordinator link to a relay to another broker. Qpid JMS declares before it attaches the links that
-// show which broker it needs. So while the transaction is empty, the router may declare another one at that broker and roll
-// the first one back. The client keeps its txn-id, which the router translates until the discharge.
+// A move transfers a client's coordinator link to a new relay, which leads to another broker. Qpid JMS declares before it
+// attaches the links that show which broker it needs. So while the transaction is empty, the router may declare a second
+// transaction at that broker and roll the first one back. The client keeps its txn-id, which the router translates until the
+// discharge.
 //
 // All of it happens under the lock of the near connection. Until the new relay takes over, the old one serves the client.
 type move struct {
@@ -19,7 +20,8 @@ type move struct {
 	done     func(*Relay)
 }
 
-// Movable reports whether r leads to a coordinator that has nothing to lose.
+// Movable reports whether r is an attached coordinator link that can move to another broker: it has no request in progress,
+// and at most one open transaction, in which no work has been done.
 func (r *Relay) Movable() bool {
 	c := r.coordinator
 	if c == nil || r.near.state != joined || c.unanswered > 0 || len(c.open) > 1 || c.partial != nil {
@@ -37,8 +39,9 @@ func (c *coordinator) only() *txn {
 	return nil
 }
 
-// Move attaches the coordinator link of a Movable relay again, with the request as redirect changes it. The new relay
-// replaces r if r is still Movable and wanted returns true. Done is called once, with the new relay, or nil if r stays.
+// Move attaches the coordinator link of a Movable relay a second time, with a copy of the request that redirect has changed.
+// The new relay replaces r if r is still Movable and wanted returns true. Done is called once, with the new relay, or with
+// nil if r stays.
 func (r *Relay) Move(redirect func(*Request), wanted func() bool, done func(*Relay)) {
 	m := &move{from: r.coordinator, wanted: wanted, done: done}
 	q := r.request
@@ -89,11 +92,12 @@ func (m *move) finish(fresh *txn) {
 	m.done(to)
 }
 
-// maxPostponed is the most requests that wait for a move. Qpid JMS sends a discharge and a declare.
+// maxPostponed is the maximum number of requests that wait for a move. Qpid JMS sends a discharge and a declare.
 const maxPostponed = 2
 
-// postpones takes a commit, and what follows it, while the first messages of an anonymous link are on their way. They may yet
-// move the transaction, and the commit has to go where they go.
+// postpones reports whether it has put the request f aside for resume. It does so with a commit, and the request after it,
+// while the first messages of an anonymous link are on their way. Those messages may still move the transaction, and the
+// commit has to go to the same broker.
 func (c *coordinator) postpones(f frame) bool {
 	if len(c.postponed) == maxPostponed {
 		c.resume()
@@ -127,7 +131,7 @@ func (c *coordinator) resume() {
 			f.payload.Release()
 			r.Session().Pulled(1)
 		} else {
-			_ = r.take(f) // a whole request causes no link error
+			_ = r.take(f) // a complete request causes no link error
 		}
 	}
 }
@@ -143,7 +147,8 @@ func (c *coordinator) retire() {
 // moved reports whether the client and the broker have different ids for the transaction.
 func (t *txn) moved() bool { return t.id != t.brokerID }
 
-// toBroker and toClient translate a state that names the transaction. The result may borrow from s.
+// toBroker and toClient translate the txn-id in a state that names the transaction, if that has moved. The result may borrow
+// from s.
 func (t *txn) toBroker(s messaging.DeliveryState) messaging.DeliveryState {
 	return t.translate(s, t.brokerID)
 }

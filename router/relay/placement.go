@@ -28,6 +28,7 @@ func (r *Relay) place() {
 	}
 }
 
+// placed handles the result of the lease: it has the far end attached on the chosen connection, or refuses the link.
 func (r *Relay) placed() {
 	if r.near.state == ended {
 		return
@@ -50,14 +51,14 @@ func (e *end) OnBehalfOf() *tether.Client {
 	return e.relay.request.Client
 }
 
-// disconnects disconnects a client that could not recover from a detach, if the other end was lost,
-// and reports whether it did. The link then ends with the connection: after a detach, the client's
-// library would not restore it when it reconnects.
+// disconnects closes the connection of a local client if the far end was lost, and reports whether it did. It does so if the
+// client has a dedicated broker connection, or could not recover from a detach. The link then ends with the connection:
+// after a detach, the client's library would not restore the link when it reconnects.
 func (e *end) disconnects() bool {
 	if e.Far() || !hasCondition(e.other.err, CondLost) {
 		return false
 	}
 	q := &e.relay.request
-	retries := e.state == waiting && q.Shared == nil // see package routes
+	retries := e.state == waiting && q.Shared == nil // package routes retries such an attach (retry.go)
 	return (e.relay.dedicated || e.conn.Quirks().NeedsReconnect && !retries) && q.Client.Close()
 }

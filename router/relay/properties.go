@@ -6,21 +6,22 @@ import (
 	"sluice/amqp"
 )
 
-// The relay sends flows on its own schedule, so it cannot copy their properties one to one.
-// Those of the receiver qualify its credit, as txn-id does (§4.4.3): every flow to the sender
-// repeats them until the receiver's next flow replaces them. Those of the sender are
-// notifications, such as rabbitmq:active, and are sent once; a later one replaces an unsent one.
+// The relay sends flows on its own schedule, so it cannot copy their properties one to one. The receiver's properties
+// qualify its credit, as txn-id does (§4.4.3): every flow to the sender repeats them until the receiver's next flow replaces
+// them. The sender's properties are notifications, such as rabbitmq:active, and are sent once; a later one replaces an
+// unsent one.
 
 // flowOverhead is the largest size of a flow frame without properties, in bytes.
 const flowOverhead = 64
 
-// passProperties posts a copy of the properties of a flow.
+// passProperties posts a copy of a flow's properties to the other end.
 func (e *end) passProperties(encoded []byte) {
 	owned, to := bytes.Clone(encoded), e.other
 	to.conn.PostFunc(e.conn, func() { to.takeProperties(owned) })
 }
 
-// takeProperties takes those that the other end has passed.
+// takeProperties stores the flow properties that the other end has passed, to be sent to this end's peer. It detaches the
+// link if they do not fit into the peer's max-frame-size.
 func (e *end) takeProperties(encoded []byte) {
 	if e.state != joined {
 		return
@@ -32,14 +33,14 @@ func (e *end) takeProperties(encoded []byte) {
 	}
 	e.properties = encoded
 	if r := e.relay; e == &r.in.end {
-		r.in.propertiesDue = true // with the credit, which is posted next
+		r.in.propertiesDue = true // they are sent with the credit, which is posted next
 	} else {
 		r.out.sendProperties()
 	}
 }
 
-// sendProperties sends pending properties. During a drain they wait for its answer, because
-// some clients take any flow for that.
+// sendProperties sends pending properties. During a drain they wait for the flow that answers the drain, because some
+// clients take any flow for that answer.
 func (s *Sender) sendProperties() {
 	if s.properties != nil && !s.credit.DrainDue {
 		s.ep.WantFlow()

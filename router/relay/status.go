@@ -70,7 +70,7 @@ func (s *Sender) Bottleneck(int64) transport.Bottleneck {
 	return transport.BottleneckNone
 }
 
-// retain keeps the message counts of a closed link to a client or a broker.
+// retain adds the message counts of a closed link to the totals of its address. Links to other routers are not counted.
 func (e *end) retain(in, out uint64) {
 	closed := e.relay.request.Closed
 	if closed == nil || e.toRouter() {
@@ -83,7 +83,8 @@ func (e *end) retain(in, out uint64) {
 	closed.Add(e.relay.key, party.Counts(in, out))
 }
 
-// noteOutcome counts the first outcome of a client or a broker, if it is a failure. Nil stands for the loss of the receiver.
+// noteOutcome counts a delivery's first outcome if it is a failure, and comes from a client or a broker. A nil outcome
+// stands for the loss of the receiver.
 func (d *sent) noteOutcome(outcome *messaging.DeliveryState) {
 	if s := &d.relay.out; !d.answered && !s.toRouter() {
 		s.failures.Note(s.conn, d.relay.request.Info.Address, 1, outcome, d.count)
@@ -91,21 +92,23 @@ func (d *sent) noteOutcome(outcome *messaging.DeliveryState) {
 	d.answered = true
 }
 
-// noteRollbacks is for a message that a client acknowledges in a transaction. A rollback gives it no outcome, so a poison
-// message shows only by coming back again and again.
+// noteRollbacks is called for a message that a client acknowledges in a transaction, and counts a failure if its
+// delivery-count is above 1. A rollback gives the message no outcome, so a poison message shows only by coming back again
+// and again.
 func (d *sent) noteRollbacks() {
 	if d.count > 1 {
 		d.noteOutcome(&messaging.DeliveryState{Kind: messaging.StateModified})
 	}
 }
 
-// deliveryCount returns that of a message's header, if the first frame has it in the usual encoding.
+// deliveryCount returns the delivery-count in a message's header. It returns 0 unless the payload begins with a header in
+// the usual encoding.
 func deliveryCount(payload []byte) uint32 {
 	const headerDescriptor = "\x00\x53\x70"
 	if !bytes.HasPrefix(payload, []byte(headerDescriptor)) {
 		return 0
 	}
 	d := encoding.NewDecoder(payload)
-	h, _ := messaging.DecodeHeader(&d) // a malformed one is the receiver's business
+	h, _ := messaging.DecodeHeader(&d) // a malformed header is left to the receiver
 	return h.DeliveryCount
 }

@@ -14,22 +14,24 @@ import (
 	"sluice/router/internal/broker/transaction"
 )
 
-// Outcomes of an auto-link's messages reach the router at the broker by another way than their discharge, with tickets
-// (see package transaction). That router counts them, and holds the commit back until it has as many as the commit names.
+// Outcomes of an auto-link's messages reach the router at the broker on a different path than their discharge, and carry a
+// transaction.Ticket that names their transaction. That router counts them, and delays the commit until it has as many as
+// the discharge says.
 
 // ticketTimeout is how long a commit waits for those outcomes.
 const ticketTimeout = 10 * time.Second
 
-// tickets is what the far end of a coordinator knows of them. It is guarded by the lock of the far connection.
+// tickets is the state that the far end of a coordinator keeps about outcomes with tickets. It is guarded by the lock of the
+// far connection.
 type tickets struct {
-	token    string                          // empty if the broker's router takes none; written like Relay.reply
-	declared uint64                          // transactions so far
+	token    string                          // empty if the broker's router takes no tickets; constant once the attach is answered
+	declared uint64                          // number of transactions that the broker has declared on the link
 	redeemed map[transaction.Ticket]redeemed // by open transaction; nil unless the next hop is the broker
-	awaited  *txn                            // whose commit waits for some
+	awaited  *txn                            // the transaction whose commit waits for outcomes; nil for none
 	deadline transport.Timer
 }
 
-// redeemed is the outcomes that have joined one transaction.
+// redeemed counts the outcomes with tickets that have joined one transaction.
 type redeemed struct {
 	count uint64
 	links []*transport.Endpoint // the auto-links of their messages
@@ -60,7 +62,7 @@ func (e enlister) Enlist(ticket []byte, link *transport.Endpoint, n int) (messag
 }
 
 // exchangeToken takes the token from the offered capabilities of the next hop, or makes one if that is the broker. It
-// returns those that the near end offers.
+// returns the capabilities that the near end offers, which include the token only if the near peer is a router.
 func (c *coordinator) exchangeToken(offered []amqp.Symbol) []amqp.Symbol {
 	r, k := c.relay, &c.tickets
 	isToken := func(s amqp.Symbol) bool { return strings.HasPrefix(string(s), wire.CapToken) }
@@ -82,7 +84,7 @@ func (c *coordinator) exchangeToken(offered []amqp.Symbol) []amqp.Symbol {
 	return offered
 }
 
-// open takes tickets for the transaction in the broker's answer, if that has declared one.
+// open starts accepting tickets for the transaction that the broker has declared in answer, if there is one.
 func (k *tickets) open(answer messaging.DeliveryState) {
 	if k.redeemed == nil || answer.Kind != messaging.StateDeclared {
 		return
@@ -110,7 +112,8 @@ func (k *tickets) await(t *txn) bool {
 
 const attachLater = "use one broker per transaction, and attach its links after the coordinator, in the same session"
 
-// close takes no more tickets for t, whose discharge is about to be written. It returns the number that the next hop is told.
+// close stops accepting tickets for t, whose discharge is about to be written. It returns the number of outcomes to put into
+// the discharge, which is 0 if the next hop is the broker or t will be rolled back.
 func (k *tickets) close(t *txn) uint64 {
 	k.awaited = nil
 	k.deadline.Stop()
@@ -134,7 +137,7 @@ func (t *txn) checkAutoLinks() {
 	}
 }
 
-// withdraw ends the token, because the far end has gone.
+// withdraw stops accepting tickets with this token, because the far end has gone.
 func (k *tickets) withdraw(conn *transport.Conn) {
 	k.deadline.Stop()
 	if k.redeemed != nil {

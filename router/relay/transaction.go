@@ -11,12 +11,12 @@ import (
 	"sluice/router/internal/broker/transaction"
 )
 
-// txnBytes is about what an open transaction takes.
+// txnBytes is the approximate memory of an open transaction, in bytes.
 const txnBytes = 512
 
 // A txn is a broker's transaction on its way through this router. Every router on the path has one.
 type txn struct {
-	id, brokerID transaction.ID // the same unless it has moved; see move.go
+	id, brokerID transaction.ID // the txn-id at the client and at the broker; they differ only after a move
 	coordinator  *coordinator
 	ticket       transaction.Ticket
 
@@ -24,26 +24,27 @@ type txn struct {
 	record     *transaction.Transaction // nil unless the client is connected to this router
 	used       bool                     // the client has done work in it
 	discharged bool                     // it takes no more work
-	senders    []*Relay                 // on which it has sent messages
-	retired    uint64                   // outcomes with tickets; constant once the discharge is released
+	senders    []*Relay                 // the relays on which the client has sent messages in it
+	retired    uint64                   // number of outcomes with tickets; constant once the discharge is released
 
 	// Guarded by the lock of the far connection.
-	autoLinks []*transport.Endpoint // on which the broker got those outcomes; set when the discharge is written
+	autoLinks []*transport.Endpoint // the auto-links of the outcomes with tickets; set when the discharge is written
 
 	// pending counts the messages that the discharge has to wait for, and one more until the near end releases it.
 	pending  atomic.Int64
 	failure  atomic.Pointer[string] // the first reason why it must not commit
-	rollback atomic.Bool            // the client has asked for that, or has gone
-	over     atomic.Bool            // the broker may have forgotten it
+	rollback atomic.Bool            // a rollback was asked for, by the client or by this router
+	over     atomic.Bool            // its discharge is being written, or the far end has gone
 }
 
-// fail turns the commit into a rollback. If that has been written already, the client still gets an error.
+// fail turns the commit into a rollback. If the commit has been written already, the client still gets an error.
 func (t *txn) fail(reason string) { t.failure.CompareAndSwap(nil, &reason) }
 
 // doomed reports whether the transaction will be rolled back.
 func (t *txn) doomed() bool { return t.rollback.Load() || t.failure.Load() != nil }
 
-// done takes one off pending. It is called under the lock of conn, which is the near or the far connection.
+// done decrements pending, and at zero wakes the coordinator's Sender to write the discharge. It is called under the lock of
+// conn, which is the near or the far connection.
 func (t *txn) done(conn *transport.Conn) {
 	if t.pending.Add(-1) != 0 {
 		return
@@ -62,14 +63,16 @@ func (t *txn) addSender(r *Relay) {
 	}
 }
 
-// wakeSenders has the far ends look for messages that no longer need to wait for credit.
+// wakeSenders wakes the far ends of the transaction's relays. They can then discard its messages that wait for credit, if
+// the transaction has ended or will be rolled back.
 func (t *txn) wakeSenders() {
 	for _, r := range t.senders {
 		r.in.tell(postFrames)
 	}
 }
 
-// Transactions are those that brokers have declared for the peer of one connection. They are guarded by its lock.
+// Transactions holds the open transactions that brokers have declared for the peer of one connection. It is guarded by the
+// lock of that connection.
 type Transactions struct {
 	records *transaction.Table        // nil if the peer is a router
 	open    map[transaction.ID][]*txn // different brokers may use the same id
@@ -93,7 +96,8 @@ func (ts *Transactions) remove(t *txn) {
 	}
 }
 
-// find returns the transaction that the client of r means by id; nil if it has none. It may be that of another session.
+// find returns the transaction that the client of r means by id; nil if it has none. The transaction may have been declared
+// in another session.
 func (ts *Transactions) find(id transaction.ID, r *Relay) (found *txn) {
 	for _, t := range ts.open[id] {
 		switch c := t.coordinator.relay; {
@@ -107,7 +111,8 @@ func (ts *Transactions) find(id transaction.ID, r *Relay) (found *txn) {
 	return found
 }
 
-// closeness ranks the transactions of one id for a link: first by the next hop, then by the session.
+// closeness ranks t among transactions with the same id, for the link r. The result is higher if t has the same next hop as
+// r, and highest if it also has the same session.
 func (t *txn) closeness(r *Relay) int {
 	switch c := t.coordinator.relay; {
 	case c.far.conn != r.far.conn:
@@ -118,8 +123,8 @@ func (t *txn) closeness(r *Relay) int {
 	return 2
 }
 
-// join returns the transaction in which the peer sends or settles a message on r. If it refuses, the state must not
-// reach the broker, and the transaction has failed.
+// join returns the transaction in which the peer sends or settles a message on r. If it returns an error, the state must not
+// reach the broker. A local transaction, or one at another broker connection, is then also failed.
 func (ts *Transactions) join(s messaging.DeliveryState, r *Relay) (*txn, *amqp.Error) {
 	id, _, err := transaction.ParseState(s)
 	if err != nil {
@@ -146,7 +151,8 @@ func (ts *Transactions) join(s messaging.DeliveryState, r *Relay) (*txn, *amqp.E
 	return nil, errUnknownID()
 }
 
-// Discarded fails the transaction of a transfer or a disposition that has reached no link. See transport.Conn.
+// Discarded fails the transaction of a transfer or a disposition that has reached no link. It is the callback
+// transport.Conn.Discarded.
 func (ts *Transactions) Discarded(s messaging.DeliveryState) {
 	const reason = "a message was sent or settled on a link that had ended, or that a router on the path cannot use in a transaction"
 	id, _, err := transaction.ParseState(s)
@@ -163,7 +169,7 @@ func errUnknownID() *amqp.Error {
 	return amqp.Errorf(amqp.CondTransactionUnknownID, "the transaction was not declared on this connection, or has ended")
 }
 
-// failure words the reason why a message of this link has failed its transaction. Cause may be nil.
+// failure formats the reason why a message of this link has failed its transaction. Cause may be nil.
 func (e *end) failure(what string, cause *amqp.Error) string {
 	reason := fmt.Sprintf("a message on the link for %.256q %s", e.relay.request.Info.Address, what)
 	if cause != nil {

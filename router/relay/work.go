@@ -10,8 +10,8 @@ import (
 	"sluice/router/internal/broker/transaction"
 )
 
-// A posting is a message that the client sends in a transaction (§4.4.1). The discharge waits for it from its
-// first frame, also in stage one, until its last frame has been written.
+// A posting is a message that the client sends in a transaction (§4.4.1). The discharge waits for it from its first frame,
+// even while that waits in the link's backlog, until its last frame has been written.
 type posting struct {
 	txn      *txn
 	finished atomic.Bool
@@ -29,7 +29,7 @@ func (p *posting) finish(conn *transport.Conn) {
 	}
 }
 
-// fail gives the message up, and with it the transaction. It does nothing on nil.
+// fail fails the message's transaction, and stops the discharge from waiting for the message. It does nothing on nil.
 func (p *posting) fail(e *end, what string, cause *amqp.Error) {
 	if p != nil {
 		p.txn.fail(e.failure(what, cause))
@@ -70,11 +70,11 @@ func (r *Receiver) changesTransaction(p *posting, s messaging.DeliveryState) boo
 	return err != nil || p == nil || id != p.txn.id
 }
 
-// postings is what a far Sender knows of the messages of transactions.
+// postings is the state that a far Sender keeps about the transactional messages that it has written.
 type postings struct {
-	any        bool // it has written one
-	awaited    int  // the link stays until their outcomes have come
-	presettled *txn // of the latest that gets no outcome
+	any        bool // at least one such message has been written
+	awaited    int  // number of postings whose outcome is awaited; the link stays until they have come
+	presettled *txn // the transaction of the latest posting that was settled when it was written
 }
 
 // skips reports whether f belongs to a message that does not go to the broker: it would come after the end of its
@@ -90,7 +90,7 @@ func (s *Sender) skips(f *frame) bool {
 	return p.skipped
 }
 
-// skip discards the next frame.
+// skip discards f, which is the next frame. At the first frame it also settles the delivery towards the client.
 func (s *Sender) skip(f *frame) {
 	if p := f.posting; f.first {
 		s.begun++
@@ -121,7 +121,8 @@ func (s *Sender) posted(p *posting, settled bool) {
 	p.finish(s.conn)
 }
 
-// judge looks at what the broker says of a message in a transaction.
+// judge handles the broker's disposition of a message in a transaction. The outcomes rejected, released and modified fail
+// the transaction.
 func (s *Sender) judge(p *posting, d *transport.Disposition) {
 	outcome := d.State
 	if outcome.Kind == messaging.StateTransactional {

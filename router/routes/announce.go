@@ -12,8 +12,9 @@ type patternAuthorizer interface {
 	MayServe(peerSends bool, route address.Pattern) bool
 }
 
-// announce tells other routers whether a pattern leads somewhere here. A container that the policy bars from all of
-// it does not count, since it would draw links away from the routers of those that may serve it.
+// announce notifies other routers when a pattern gains its first destination at this router, or loses its last. A container
+// does not count if the policy bars it from the whole pattern, since it would draw links away from routers whose containers
+// may serve the pattern. It is called under the table's lock.
 func (t *Table) announce(d Direction, pattern address.Pattern, p *place) {
 	served := slices.ContainsFunc(p.here, func(o destination) bool {
 		a, ok := o.access.(patternAuthorizer)

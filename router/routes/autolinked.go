@@ -8,22 +8,25 @@ import (
 	"sluice/router/internal/base/wire"
 )
 
-// An address with an out auto-link is a queue even without a section, so JMS publishers have to wait for its broker, at every
-// router. Routers tell each other of such addresses by the key of a route that no client uses, which older interior routers pass on:
+// An address with an out auto-link is a queue even without an address section in the configuration, so JMS publishers have
+// to wait for its broker, at every router. Routers announce such an address as the key of a link route that no client uses,
+// because older interior routers pass such keys on:
 //
 //	C$autolink-ADDRESS
-//	C$autolink-TENANT/   any address of that tenant may have one: an older edge router does not tell of its own
+//	C$autolink-TENANT/   any address of that tenant may have one: an older edge router does not announce its auto-links
 //	C$autolink-          any address may
 //
-// An interior router announces its own and those of its edge routers, and tells those of all that it knows (claims.go).
+// An interior router announces its own auto-links and those of its edge routers to other interior routers. To its edge
+// routers it announces all auto-links that it knows of. Each announcement is recorded as a claim (claims.go).
 
-// anyAddress is the text of the last key.
+// anyAddress is the address text of the key C$autolink-, which stands for every address.
 const anyAddress = ""
 
-// announceTimeout is how long a reachable router may take to say that it tells of its auto-links. Then it counts as an older one.
+// announceTimeout is how long a reachable router may take to say that it announces its auto-links. After that it counts as
+// an older router.
 const announceTimeout = 3 * time.Second
 
-// autoLinkKey escapes separators and wildcards.
+// autoLinkKey returns the key that announces an auto-link for an address. It escapes separators and wildcards.
 func autoLinkKey(text string) string {
 	return wire.KeyAutoLink + strings.ReplaceAll(url.QueryEscape(text), ".", "%2E")
 }
@@ -34,7 +37,7 @@ func parseAutoLinkKey(key string) (text string, is bool) {
 	return text, is && err == nil
 }
 
-// standsForMany reports whether the text of a key is no single address.
+// standsForMany reports whether the text of a key stands for all addresses, or all of a tenant, instead of a single one.
 func standsForMany(text string) bool { return text == anyAddress || strings.HasSuffix(text, "/") }
 
 // AutoLinked reports whether an address has an out auto-link at any router, or may have one at an older router. It takes no lock.
@@ -63,7 +66,9 @@ func (t *Table) SetTellsAutoLinks(router string, does bool) {
 	}
 }
 
-// findOlderRouters has each older interior router claim any address.
+// findOlderRouters records a claim on anyAddress for each interior router that has been reachable for announceTimeout
+// without saying that it announces its auto-links. It puts that claim in doubt when the router becomes unreachable. It is
+// called under the table's lock.
 func (t *Table) findOlderRouters(now time.Time) {
 	before := t.autoLinks.silentSince
 	t.autoLinks.silentSince = nil
@@ -86,7 +91,8 @@ func (t *Table) findOlderRouters(now time.Time) {
 	}
 }
 
-// learnAutoLink takes what an interior router announces. A withdrawal may only mean that it is unreachable.
+// learnAutoLink records an announcement or a withdrawal by an interior router. A withdrawal only puts the claim in doubt,
+// because it may just mean that the router is unreachable.
 func (t *Table) learnAutoLink(text, router string, has bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -97,12 +103,13 @@ func (t *Table) learnAutoLink(text, router string, has bool) {
 	}
 }
 
-// SetOlderUplink notes that the interior router of this edge router tells of no auto-links. It follows ResetBeyond.
+// SetOlderUplink records that the interior router of this edge router does not announce auto-links, so that any address may
+// have one. It is called after ResetBeyond.
 func (t *Table) SetOlderUplink() { t.LearnBeyond(autoLinkKey(anyAddress), true) }
 
-// An autoLinkWatcher is the other end of an edge connection.
+// An autoLinkWatcher announces auto-links to the router at the other end of an edge connection.
 type autoLinkWatcher struct {
-	tenant string // the prefix that it does not see
+	tenant string // the tenant's prefix, which is removed from the addresses that the router gets
 	notify func(key string, has bool)
 }
 
@@ -112,8 +119,9 @@ func (w *autoLinkWatcher) tell(text string, has bool) {
 	}
 }
 
-// WatchAutoLinks has notify called, under the table's lock, with what the other end of an edge connection passes to LearnBeyond
-// or EdgeAutoLinks.Learn: at once for what is known, and for each change until cancel is called.
+// WatchAutoLinks calls notify with the keys of auto-links to announce over an edge connection: at once for the known
+// auto-links, and then for each change until cancel is called. Notify runs under the table's lock. The other router passes
+// the keys to LearnBeyond or EdgeAutoLinks.Learn.
 func (t *Table) WatchAutoLinks(tenant string, notify func(key string, has bool)) (cancel func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -131,9 +139,12 @@ func (t *Table) WatchAutoLinks(tenant string, notify func(key string, has bool))
 	}
 }
 
+// tellsOverEdge reports whether an address with these claims is announced over edge connections. An edge router does not
+// send back the claims that it has learned from its uplink.
 func (t *Table) tellsOverEdge(n claimCount) bool { return n.near > 0 || n.all > 0 && !t.Self.Edge }
 
-// publishAutoLink tells whom it concerns that the claims for an address have changed.
+// publishAutoLink notifies other interior routers, the watchers and AutoLinkChanged, as far as a change of the claims for an
+// address affects them.
 func (t *Table) publishAutoLink(text string, was, is claimCount) {
 	if has := is.near > 0; has != (was.near > 0) && t.Announce != nil && !t.Self.Edge {
 		t.Announce(autoLinkKey(text), has)
@@ -155,7 +166,8 @@ type EdgeAutoLinks struct {
 	tenant string
 }
 
-// EdgeConnected returns those of an edge router whose addresses have the prefix tenant. An older one tells of none.
+// EdgeConnected records a new connection of an edge router whose addresses have the prefix tenant, and returns its
+// EdgeAutoLinks. An older edge router announces no auto-links, so any address of the tenant may have one.
 func (t *Table) EdgeConnected(id, tenant string, older bool) *EdgeAutoLinks {
 	e := &EdgeAutoLinks{t, claimant{edgeRouter, tenant + id}, tenant}
 	t.mu.Lock()
@@ -166,8 +178,8 @@ func (t *Table) EdgeConnected(id, tenant string, older bool) *EdgeAutoLinks {
 	return e
 }
 
-// Learn takes a key of the edge router's WatchAutoLinks. It ignores an address from which that may not receive.
-// One that does not fit any more makes it count as an older router.
+// Learn records a key from the edge router's WatchAutoLinks. It ignores an address from which the edge router may not
+// receive. If a claim exceeds the size limits, the edge router claims its whole tenant instead, like an older router.
 func (e *EdgeAutoLinks) Learn(key string, has bool, mayReceive func(text string) bool) {
 	text, is := parseAutoLinkKey(key)
 	if !is || standsForMany(text) || has && !mayReceive(text) {
@@ -182,7 +194,7 @@ func (e *EdgeAutoLinks) Learn(key string, has bool, mayReceive func(text string)
 	t.setClaim(e.by, text, has)
 }
 
-// Close is for the end of the connection.
+// Close records that the edge connection has ended. If it was the edge router's last, its claims are put in doubt.
 func (e *EdgeAutoLinks) Close() {
 	e.table.mu.Lock()
 	defer e.table.mu.Unlock()

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A claim is a router's word that an address has an out auto-link (autolinked.go). It outlasts the connection to that router,
-// since publishers have to wait while it is down.
+// A claim is a router's statement that an address has an out auto-link (autolinked.go). It outlasts the connection to that
+// router, since publishers have to wait while the router is down.
 //
 //	state      event                                              next state
 //	confirmed  the router takes it back                           forgotten
@@ -21,9 +21,9 @@ const (
 )
 
 const (
-	// claimBytes is about what a claim takes besides its text.
+	// claimBytes is the approximate memory of a claim without its text, in bytes.
 	claimBytes = 128
-	// maxClaimText keeps the key of an edge router's claim within what other edge routers take.
+	// maxClaimText keeps the key of an edge router's claim within the size that other edge routers accept.
 	maxClaimText = 8 << 10
 	// maxEdgeClaimBytes bounds the claims of one edge router.
 	maxEdgeClaimBytes = 4 << 20
@@ -35,10 +35,10 @@ type claimantKind uint8
 
 const (
 	thisRouter     claimantKind = iota
-	edgeRouter                  // of this one
-	interiorRouter              // another one
-	olderRouter                 // the same, for which this router assumes the claim
-	uplinkRouter                // whichever this edge router is connected to
+	edgeRouter                  // an edge router that connects to this router
+	interiorRouter              // another interior router
+	olderRouter                 // an older interior router, on whose behalf this router assumes a claim
+	uplinkRouter                // the interior router of this edge router, whichever that currently is
 )
 
 // A claimant is a router that makes claims.
@@ -50,24 +50,24 @@ type claimant struct {
 // A claimList is the claims of one claimant.
 type claimList struct {
 	texts     map[string]struct{}
-	doubted   map[string]time.Time // since when; zero before the next sweep
+	doubted   map[string]time.Time // the claims in doubt, and since when; zero until the next sweep
 	bytes     int
-	reachable bool // at the last sweep
+	reachable bool // the claimant was reachable at the last sweep
 }
 
-// A claimCount is how many claimants an address has. Near ones are this router and its edge routers.
+// A claimCount counts the claimants of an address. Near counts only this router and its edge routers.
 type claimCount struct{ all, near int }
 
-// autoLinks are the claims. But for known they are guarded by Table.mu.
+// autoLinks holds the claims of all claimants. All fields except known are guarded by Table.mu.
 type autoLinks struct {
-	known  sync.Map // the keys of counts
+	known  sync.Map // the keys of counts, for lookups without the lock
 	counts map[string]claimCount
 	lists  map[claimant]*claimList
 	bytes  int
 
-	connections map[claimant]int
-	telling     map[string]struct{}  // see SetTellsAutoLinks
-	silentSince map[string]time.Time // the other reachable interior routers
+	connections map[claimant]int     // number of open edge connections to each claimant
+	telling     map[string]struct{}  // the interior routers that announce their auto-links
+	silentSince map[string]time.Time // the other reachable interior routers, and since when
 	watchers    map[*autoLinkWatcher]struct{}
 }
 
@@ -83,7 +83,7 @@ func (l *autoLinks) has(text string) bool {
 	return has
 }
 
-// fits reports whether an edge router may make or repeat a claim.
+// fits reports whether an edge router may make or repeat a claim within the size limits.
 func (l *autoLinks) fits(by claimant, text string) bool {
 	list := l.lists[by]
 	if list == nil || len(text) > maxClaimText {
@@ -142,8 +142,9 @@ func (l *autoLinks) doubt(by claimant, text string) {
 	}
 }
 
-// connect counts an edge connection that begins (n = 1) or ends (-1). The other end repeats its claims on each, so the end of
-// one that has been replaced changes nothing.
+// connect counts an edge connection that begins (n = 1) or ends (n = -1). The other router repeats its claims on each new
+// connection, so they are put in doubt when a connection begins, and when the last one ends. The end of a connection that
+// has been replaced leaves the claims as they are.
 func (l *autoLinks) connect(by claimant, n int) {
 	left := l.connections[by] + n
 	if put(&l.connections, by, left); left <= 0 {

@@ -6,17 +6,18 @@ import (
 	"sluice/router/internal/base/wire"
 )
 
-// The router coordinates transactions itself only where no broker is meant to. Routers announce a route only while it
-// leads to a broker, so one whose route for $coordinator leads nowhere announces the route wire.KeyIdleCoordinator
-// instead. Older routers pass that on like any other.
+// The router coordinates transactions itself only where no broker is meant to. Routers announce a route only while it leads
+// to a broker, so a router whose route for $coordinator leads nowhere announces the route wire.KeyIdleCoordinator instead.
+// Older routers pass that on like any other.
 
 // Coordinated reports whether transactions belong to a broker, even if none is available now. A route of another router is
-// remembered until this one restarts, since a router that is down cannot be told from a route that was deleted. T may be nil.
+// remembered until this router restarts, since a router that is down cannot be distinguished from a route that was deleted.
+// T may be nil.
 func (t *Table) Coordinated() bool {
 	return t != nil && (t.coordinator.here.Load() || t.coordinator.elsewhere.Load())
 }
 
-// noteCoordinator brings Coordinated up to date after a change of p. It is called under the lock.
+// noteCoordinator brings Coordinated up to date after a change of p. It is called under the table's lock.
 func (t *Table) noteCoordinator(p *place) {
 	c, here, idle := &t.coordinator, false, false
 	if p.key == wire.KeyIdleCoordinator {

@@ -14,8 +14,8 @@ func (d destination) external(conn *transport.Conn, a *frames.Attach, dir Direct
 		return text
 	}
 	text = d.route.external(text)
-	// ActiveMQ Classic ignores the capability and announces a prefix for topics, which a JMS
-	// client would add itself on a direct connection. An address such as queue://q has its own.
+	// ActiveMQ Classic ignores the capability and announces a prefix for topics, which a JMS client would add itself on a
+	// direct connection. An address such as queue://q already has a prefix.
 	if isTopic(a, dir) && !strings.Contains(text, "://") {
 		return conn.Property("topic-prefix") + text
 	}

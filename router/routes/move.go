@@ -8,11 +8,13 @@ import (
 	"sluice/router/relay"
 )
 
-// A coordinator link says nothing about the broker that its session needs, and Qpid JMS attaches it first. So the first
-// link of the session that needs a broker takes the coordinator along, if the broker has a route for that. See relay.Relay.Move.
+// A coordinator link says nothing about the broker that its session needs, and Qpid JMS attaches it first. So the first link
+// of the session that needs a broker moves the coordinator link to that broker (relay.Relay.Move), if a route for
+// $coordinator leads there.
 
-// moveCoordinator moves the coordinator of a's session to a destination that fits, and then calls retry with a copy of a that
-// moves nothing. It returns false if it cannot even try.
+// moveCoordinator tries to move the coordinator of a's session to a destination for which fits is true. Whether or not that
+// succeeds, it then calls retry with a copy of a that causes no further move. It returns false, and does not call retry, if
+// it cannot even try.
 func (t *Table) moveCoordinator(c *Client, a Attach, fits func(destination) bool, retry func(Attach)) bool {
 	from := a.Endpoint.Session()
 	s := c.transacted(from)
@@ -46,7 +48,7 @@ func (s *sharing) movable() bool {
 	return s != nil && !s.pinned && len(s.coordinators) == 1 && s.coordinators[0].Movable()
 }
 
-// coordinators returns where a coordinator link can go that has come on a connection.
+// coordinators returns the possible destinations of a coordinator link that has come on the connection from.
 func (t *Table) coordinators(from *transport.Conn) (list []destination) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -16,7 +16,8 @@ func (c *Client) name() string {
 	return name
 }
 
-// client returns which client a link belongs to.
+// client returns the name of the client that a link from another router belongs to, which is the part of the link's name
+// after the last "@". It returns "" if the peer is not a router.
 func (c *Client) client(name string) string {
 	if !c.Router {
 		return ""
@@ -24,11 +25,11 @@ func (c *Client) client(name string) string {
 	return name[strings.LastIndexByte(name, '@')+1:]
 }
 
-// linkName returns the name that a link has at the next hop. On the way there it says whose it
-// is. A container gets the name that the client has given, because some take it for an address:
-// Azure's services reply to it. Only termini that stay when the client has gone are known by
-// both names, so that two clients do not share a subscription, and by that of the user, so that nobody takes the one of
-// somebody else: clients choose their container-id.
+// linkName returns the name that a link has at the next hop. Between routers, the name ends in "@" and the client's name. A
+// container gets the name that the client has given, because some containers take it for an address: Azure's services reply
+// to it. Only a terminus that outlives the client's connection keeps the longer name at the container. The container-id in
+// it prevents two clients from sharing a subscription. The user in it prevents one user from taking another's subscription,
+// since clients choose their container-id.
 func (c *Client) linkName(a *frames.Attach, d Direction, to destination) string {
 	whole := a.Name
 	if !c.Router {
@@ -50,6 +51,6 @@ func (c *Client) ownName(name string) string {
 
 var noSeparators = strings.NewReplacer("@", "_", "%", "_")
 
-// mostAliases is how many times a link may get another name because its own is taken. While
-// routers do not agree about the way, a link may come by again and again.
+// mostAliases is how many times a link may get another name because its own is taken. It detects routing loops: while
+// routers disagree about the path, a link may pass the same router again and again.
 const mostAliases = 8

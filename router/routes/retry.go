@@ -11,22 +11,23 @@ import (
 	"sluice/router/relay"
 )
 
-// lockedTimeout is how long an attach waits for a subscription, in case the client has just closed
-// the connection that had it at another router.
+// lockedTimeout is how long an attach is retried while its subscription is in use (amqp:resource-locked). The client may
+// just have closed a connection to another router that used the subscription.
 const lockedTimeout = time.Second
 
 // A retry is an attach that waits for its broker. It is guarded by the lock of the client's connection.
 type retry struct {
 	table     *Table
 	client    *Client
-	attach    Attach // with the Answer of this retry
+	attach    Attach // its Answer is the method answered
 	answer    func(transport.Link, *frames.Attach, *amqp.Error)
 	wait      outage.Wait
 	withdrawn bool
 }
 
-// withRetry returns a with an Answer that retries, if it is the first attempt for the own link of a client that
-// would not try again.
+// withRetry returns a with an Answer that retries the attach while the broker is unavailable. It does so on the first
+// attempt, for a link that a local client attaches itself, if the client would not try again (Quirks.NeedsReconnect).
+// Otherwise it returns a unchanged.
 func (t *Table) withRetry(c *Client, a Attach) Attach {
 	if first := !a.retried && a.Open == nil; c.Router || !first || !a.Endpoint.Conn().Quirks().NeedsReconnect {
 		return a
@@ -65,7 +66,7 @@ func (r *retry) attempt() {
 		return
 	}
 	a.Otherwise = func() { r.answered(nil, nil, r.wait.Refusal()) }
-	if resumes(a.Attach) { // which no plain address takes
+	if resumes(a.Attach) { // no plain address takes a link without a source
 		a.Otherwise = r.attach.Otherwise
 	}
 	if !r.table.Attach(r.client, a) {

@@ -15,10 +15,9 @@ import (
 	"sluice/router/relay"
 )
 
-// A JMS client unsubscribes with a link that has the subscription's name and no source, so no
-// address selects a route. Instead the brokers of all outbound routes are asked in turn. An edge
-// router leaves those beyond its uplink to the interior router, which sends the link to each router
-// that has some, with that router's ID in a capability.
+// A JMS client unsubscribes with a link that has the subscription's name and no source, so no address selects a route.
+// Instead the brokers of all outbound routes are asked in turn. An edge router leaves the brokers behind its uplink to the
+// interior router, which sends the link to each router that has such brokers, with that router's ID in a capability.
 
 // A search is a link without a source on its way from broker to broker.
 type search struct {
@@ -29,17 +28,18 @@ type search struct {
 
 	asked   bool        // a broker has answered that it has no such subscription
 	outage  *amqp.Error // why a broker could not be asked
-	refusal *amqp.Error // the first one that says more
+	refusal *amqp.Error // the first refusal other than "not found" or an outage
 	denied  *amqp.Error // why the policy has ruled out a container
 }
 
-// A candidate is a broker, or a router that leads to some.
+// A candidate is a broker, or a router that leads to brokers.
 type candidate struct {
 	destination
 	pattern address.Pattern
 }
 
-// search routes a link without a source, and reports whether there is anybody to ask.
+// search routes a link without a source, and reports whether it has taken the link. It returns false if resumable links are
+// not allowed, or if the link of a local client has no candidate and no error to report.
 func (t *Table) search(c *Client, a Attach) bool {
 	if !t.Resumable {
 		return false
@@ -71,7 +71,7 @@ func (t *Table) search(c *Client, a Attach) bool {
 func (s *search) collect(at string) {
 	t, from := s.table, s.attach.Endpoint.Conn()
 	seen := make(map[destination]bool)
-	// Otherwise this router answers only for its own brokers, and the one that asks knows the rest.
+	// If complete is false, this router answers only for its own brokers, and the asking router knows about other outages.
 	complete := !s.client.Router || at == "" && !t.Self.Edge
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -145,7 +145,7 @@ func (s *search) answered(l transport.Link, reply *frames.Attach, err *amqp.Erro
 		s.asked = true
 	case err.Condition == relay.CondLost:
 		s.outage = err
-	case err.Condition == qd.CondNoRoute: // waiting would not help if that is all that the router knows to say
+	case err.Condition == qd.CondNoRoute: // the client must not retry, since waiting would not help if the router is too old
 		s.refusal = cmp.Or(s.refusal, amqp.Errorf(amqp.CondPreconditionFailed,
 			"a router could not ask its broker for the durable subscription; check that it is connected, and upgrade all routers between client and broker"))
 	default:
@@ -154,8 +154,9 @@ func (s *search) answered(l transport.Link, reply *frames.Attach, err *amqp.Erro
 	s.next()
 }
 
-// failure is the answer when no broker has the subscription. One broker's outage does not hold up
-// a client that may have nothing to do with it.
+// failure returns the error for the client when no candidate has accepted the link. If one broker is unavailable and another
+// has answered, the error is not a temporary one: the outage must not delay a client that may have nothing to do with that
+// broker.
 func (s *search) failure() *amqp.Error {
 	name := s.client.ownName(s.attach.Name)
 	switch {

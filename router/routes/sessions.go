@@ -11,18 +11,19 @@ import (
 	"sluice/router/relay"
 )
 
-// sharing is a session whose links belong together, and the session in which they go on.
+// A sharing maps a session of the peer to the session at the next hop that its links share, because it has a coordinator
+// link or paired links.
 type sharing struct {
 	from *transport.Session
 	to   *relay.Shared
 	at   destination
 
 	pinned       bool           // transactions may use a link that leads to this broker
-	coordinators []*relay.Relay // of the session; some may have ended
-	pool         *pool.Pool     // of their broker; nil if that is not connected here
+	coordinators []*relay.Relay // the session's coordinator links; some may have ended
+	pool         *pool.Pool     // the pool of their broker; nil if the broker is not connected to this router
 }
 
-// session returns how the links of a session go on that belong together; nil if they do not.
+// session returns the sharing of a session, or nil if its links share no session at the next hop.
 func (c *Client) session(s *transport.Session) *sharing {
 	for i := range c.shared {
 		if c.shared[i].from == s {
@@ -32,7 +33,7 @@ func (c *Client) session(s *transport.Session) *sharing {
 	return nil
 }
 
-// transacted is session for one that has a link to a broker's coordinator.
+// transacted returns the sharing of a session that has a link to a broker's coordinator, and nil for other sessions.
 func (c *Client) transacted(from *transport.Session) *sharing {
 	s := c.session(from)
 	if s == nil {
@@ -74,8 +75,7 @@ func (t *Table) otherBroker(c *Client, a Attach, conn *transport.Conn) *amqp.Err
 		"use it in a session without transactions, or in one that uses no other broker and whose $coordinator route leads there", addressOf(a.Attach, direction(a.Attach)))
 }
 
-// sharedFor returns the session at the next hop that a link shares with others; nil if it has
-// one of its own.
+// sharedFor returns the session at the next hop that a link shares with others; nil if the link gets a session of its own.
 func (c *Client) sharedFor(a Attach, to destination) *relay.Shared {
 	from := a.Endpoint.Session()
 	s := c.session(from)
@@ -98,8 +98,8 @@ func (c *Client) sharedFor(a Attach, to destination) *relay.Shared {
 	return made
 }
 
-// paired tells whether a link says that it is one of a pair: requests go over one, and their
-// replies come over the other, which has the same name. RabbitMQ 4 wants both in one session.
+// paired reports whether a link says that it is one of a pair: requests go over one, and their replies come over the other,
+// which has the same name. RabbitMQ 4 wants both in one session.
 func paired(a *frames.Attach) bool {
 	d := encoding.NewDecoder(a.Properties)
 	properties, _ := d.Any()

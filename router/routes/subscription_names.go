@@ -21,18 +21,21 @@ import (
 // Earlier releases had no tenant there, and named a shared link NAME|SUFFIX@CLIENT%USER. A durable
 // subscription that exists only under that name keeps it.
 
-// A subscriptionName is what a receiver may be called at such a broker.
+// A subscriptionName holds the names that a receiver may have at such a broker: the present name, and the former one that
+// earlier releases used.
 type subscriptionName struct {
 	present, former string
-	kind            []amqp.Symbol // see subscriptionKind
+	kind            []amqp.Symbol // the result of subscriptionKind; nil if the broker has no shared subscriptions
 	// contested says that the former name, up to its first "|", may be the present one of another user or tenant.
 	contested bool
 }
 
-// ownerSuffix matches the end of a present name that has a user or a tenant, or is global. Its group has those.
+// ownerSuffix matches the end of a present name that has a user or a tenant, or is global. Its group captures the user and
+// the tenant.
 var ownerSuffix = regexp.MustCompile(`@(?:[^@%]*%([\w.~+%:-]+)|%)$`)
 
-// subscriptionNameOf takes a request that has the name which any other broker would get. Own is the client's name for the link.
+// subscriptionNameOf returns the names of a receiver. The name in q.Forward must be the result of linkName, which any other
+// broker would get. Own is the client's name for the link.
 func subscriptionNameOf(q *relay.Request, own string) *subscriptionName {
 	n := &subscriptionName{former: q.Forward.Name}
 	name, suffix := own, ""
@@ -41,7 +44,7 @@ func subscriptionNameOf(q *relay.Request, own string) *subscriptionName {
 		suffix, n.kind = own[len(name):], subscriptionKind(q.Attach)
 	}
 	container, user, _ := strings.Cut(q.Client.Name, "%")
-	user = strings.ReplaceAll(user, ":", "%3A") // which no router leaves unescaped, but an edge router may claim anything
+	user = strings.ReplaceAll(user, ":", "%3A") // routers escape ":", but an edge router may send any name
 	tenant := strings.TrimSuffix(q.Client.Tenant, "/")
 	owned := n.former != own // the terminus outlives the connection
 	if owned && tenant != "" {
@@ -59,13 +62,13 @@ func subscriptionNameOf(q *relay.Request, own string) *subscriptionName {
 		n.present = name + "@%" + account + suffix
 	case n.kind != nil, claimed != nil:
 		n.present = withOwner(name, container, account) + suffix
-	case owned && tenant != "", !owned && impersonates: // the broker does not cut the name of an unshared one
+	case owned && tenant != "", !owned && impersonates: // the broker does not cut the name of an unshared subscription
 		n.present = withOwner(own, container, account)
 	default:
 		n.present = n.former
 	}
 	if !owned && impersonates {
-		n.former = n.present // it has ended with its connection
+		n.former = n.present // a subscription under the former name has ended with its connection
 	}
 	n.contested = claimed != nil && suffix != "" && claimed[1] != account
 	return n

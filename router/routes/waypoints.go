@@ -17,11 +17,11 @@ import (
 	"sluice/router/relay"
 )
 
-// An auto-link is shared by all clients, and may be at another broker connection than a transaction. In a session with
-// a broker's coordinator, a link to a waypoint is therefore routed to the auto-link's queue. It follows the coordinator
-// from router to router with the desired capability wire.CapWaypointPhase and its phase, and the router at the broker
-// looks the auto-link up. That router's answer offers wire.CapWaypointPhase: an older one may take the link for an
-// ordinary one.
+// An auto-link is shared by all clients, and may be at another broker connection than a transaction. In a session with a
+// broker's coordinator, a link to a waypoint is therefore routed to the auto-link's queue. It follows the coordinator from
+// router to router with the desired capability wire.CapWaypointPhase and its phase, and the router at the broker looks the
+// auto-link up. That router confirms this by offering wire.CapWaypointPhase in its answer, because an older router may take
+// the link for an ordinary one.
 
 // A queue is where a link to a waypoint leads.
 type queue struct {
@@ -65,8 +65,8 @@ func (t *Table) waypoint(c *Client, a Attach, d Direction, text string) (to dest
 	return to, true, refusal
 }
 
-// MayBeQueue reports whether auto-links could serve a client's link with this address and these terminus capabilities. They do
-// not serve one with qd.waypoint or qd.fallback, which stands in for the broker. T may be nil.
+// MayBeQueue reports whether auto-links could serve a client's link with this address and these terminus capabilities. They
+// do not serve a link with qd.waypoint or qd.fallback, because such a client itself stands in for the broker. T may be nil.
 func (t *Table) MayBeQueue(text string, capabilities []amqp.Symbol) bool {
 	_, may := t.queueName(text, capabilities)
 	return may
@@ -80,7 +80,8 @@ func (t *Table) queueName(text string, capabilities []amqp.Symbol) (name address
 	return name, name.Class == address.Mobile
 }
 
-// IsWaypoint reports whether such a link leads to a broker's queue through auto-links. T may be nil.
+// IsWaypoint reports whether a client's link with this address and these terminus capabilities leads to a broker's queue
+// through auto-links. T may be nil.
 func (t *Table) IsWaypoint(text string, capabilities []amqp.Symbol) bool {
 	name, may := t.queueName(text, capabilities)
 	return may && hasPhases(t.Treatment(name))
@@ -88,8 +89,8 @@ func (t *Table) IsWaypoint(text string, capabilities []amqp.Symbol) bool {
 
 func hasPhases(rule forward.Treatment) bool { return rule.Ingress != rule.Egress }
 
-// IsQueue reports whether messages that clients send to an address are meant for a broker: it is a waypoint, or it has an out
-// auto-link and no section that makes it multicast.
+// IsQueue reports whether messages that clients send to an address are meant for a broker: it is a waypoint, or it has an
+// out auto-link and no address section that makes it multicast.
 func (t *Table) IsQueue(text string) bool {
 	name, may := t.queueName(text, nil)
 	if !may {
@@ -148,9 +149,10 @@ func unmarked(capabilities []amqp.Symbol) []amqp.Symbol {
 	return slices.DeleteFunc(slices.Clone(capabilities), prefixed(wire.CapWaypointPhase))
 }
 
-// adapt makes q lead to the queue. For a link that is not for a waypoint, w is nil.
+// adapt changes q so that the link leads to the queue. For a link that is not for a waypoint, w is nil, and adapt only
+// removes wire.CapWaypointPhase from the desired capabilities.
 func (w *queue) adapt(q *relay.Request, d Direction, text string) {
-	q.Forward.DesiredCapabilities = unmarked(q.Forward.DesiredCapabilities) // only routers are believed
+	q.Forward.DesiredCapabilities = unmarked(q.Forward.DesiredCapabilities) // a client must not be able to pass this capability on
 	if w == nil {
 		return
 	}
@@ -169,8 +171,8 @@ func (w *queue) adapt(q *relay.Request, d Direction, text string) {
 	}
 }
 
-// setTerminus asks for the node that the auto-link has. The client decides only on outcomes and, if the auto-link does
-// not, on filters.
+// setTerminus replaces the terminus in a with that of the auto-link. A receiving client keeps its outcomes, its distribution
+// mode and, if the auto-link has no filters, its filters.
 func (w *queue) setTerminus(a *frames.Attach, d Direction) {
 	if d == In {
 		target := *w.autoLink.Target.Target
@@ -189,7 +191,8 @@ func (w *queue) setTerminus(a *frames.Attach, d Direction) {
 
 type answerFunc = func(transport.Link, *frames.Attach, *amqp.Error)
 
-// requireQueue refuses the client's link unless the answer comes from the router at the broker.
+// requireQueue returns an answer function that refuses the client's link unless the reply offers wire.CapWaypointPhase,
+// which shows that the router at the broker has attached the link to the queue.
 func requireQueue(ep *transport.Endpoint, answer answerFunc, text string) answerFunc {
 	return func(l transport.Link, reply *frames.Attach, refusal *amqp.Error) {
 		switch {
@@ -208,8 +211,8 @@ func requireQueue(ep *transport.Endpoint, answer answerFunc, text string) answer
 	}
 }
 
-// orAutoLink returns an answer that has the link use the shared auto-link if it cannot have its own. A transaction that needs
-// more than that fails when it uses the link.
+// orAutoLink returns an answer function that falls back to the shared auto-link if the link to the queue is refused. A
+// transaction for which the auto-link is not enough fails when it uses the link.
 func orAutoLink(a Attach) answerFunc {
 	return func(l transport.Link, reply *frames.Attach, refusal *amqp.Error) {
 		if refusal != nil {

@@ -57,16 +57,16 @@ func publishFlags() []cli.Flag {
 	}, command.ObjectFlags()...)
 }
 
-// A publication replaces the mesh's configuration.
+// A publication is the state of a "mesh apply" or "mesh rollback" command, which replaces the mesh's configuration.
 type publication struct {
 	c       *cli.Context
 	dir     enroll.Dir
-	sites   []string // that have joined
+	sites   []string // names of the sites that have joined
 	stored  enroll.Documents
-	current *config.Mesh // with version 0 if there is none
+	current *config.Mesh // the newest stored version; its Version is 0 if there is none
 	report  publishReport
 
-	rollback bool // the new version is marked as one
+	rollback bool // the new version is marked as a rollback
 }
 
 func newPublication(c *cli.Context, dir enroll.Dir) (p *publication, err error) {
@@ -87,7 +87,7 @@ func meshApply(c *cli.Context, dir enroll.Dir, path string) error {
 	}
 	next, users, problems := config.LoadMesh(path, p.sites)
 	if next != nil {
-		// Hashing is slow, so first check all that does not depend on it.
+		// Hashing passwords is slow, so first run the checks that do not need the hashes.
 		if err := dir.CheckDraft(p.draft(next)); err != nil {
 			p.report.Problems = problems
 			return p.finish(err)
@@ -138,7 +138,7 @@ func meshRollback(c *cli.Context, dir enroll.Dir, _ string) error {
 	if newest == nil || newest.Previous == 0 {
 		return errors.New("the mesh has no earlier configuration; to remove the first, apply a file with only a comment, and with --force if the first has access rules")
 	}
-	// A command that was killed after publishing must not be undone by its repetition.
+	// If a rollback was killed after publishing, running it again must not undo it.
 	if p.rollback = !c.Bool("undo"); p.rollback == newest.Rollback {
 		if p.rollback {
 			command.Notef(c, "Version %d is a rollback already. To go further back, apply an older file; to revert it, add --undo.", newest.Version)
@@ -170,7 +170,8 @@ func (p *publication) draft(next *config.Mesh) enroll.Draft {
 	}
 }
 
-// publish previews next, publishes it unless it is in force already, and waits for the routers.
+// publish previews next at the sites, publishes it unless the newest version has the same content, and waits for the routers
+// to apply it.
 func (p *publication) publish(next *config.Mesh) error {
 	c, r := p.c, &p.report
 	draft := p.draft(next)
@@ -216,7 +217,8 @@ func (p *publication) publish(next *config.Mesh) error {
 	return p.await()
 }
 
-// cutOff reports whether the mesh has other interior sites, and no site but this one has answered. They may have a newer version.
+// cutOff reports whether the mesh has other interior sites, but no other site is reachable. The unreachable sites may then
+// have a newer version. It also reports true if the list of sites cannot be read.
 func cutOff(dir enroll.Dir, answers []enroll.SiteAnswer) (cut bool) {
 	all, _, err := dir.List()
 	for _, s := range all {
@@ -249,7 +251,8 @@ func (p *publication) await() error {
 	return nil
 }
 
-// finish prints the report as an object, if that was asked for, and returns failure.
+// finish prints the report as JSON or YAML, if the user has asked for that format. It returns failure, joined with any error
+// from printing.
 func (p *publication) finish(failure error) error {
 	r := &p.report
 	r.OK, r.Problems = failure == nil, command.OrNone(r.Problems)

@@ -24,7 +24,7 @@ const (
 	maxWorkQueues = 20 // how many work queues the text describes
 )
 
-// publishReport is what "mesh apply" and "mesh rollback" print as an object.
+// A publishReport is the JSON or YAML output of "mesh apply" and "mesh rollback".
 type publishReport struct {
 	OK        bool            `json:"ok"`
 	Error     string          `json:"error,omitempty"`
@@ -37,13 +37,13 @@ type publishReport struct {
 	// WorkQueues describes each work queue of the configuration, as "sluice check" does.
 	WorkQueues []string `json:"workQueues,omitempty"`
 
-	previewed int // sites that have answered the preview
+	previewed int // the number of sites that would accept the draft
 }
 
-// A meshChange is a line of the preview, with the sites that it holds for.
+// A meshChange is a line of the preview, with the sites to which it applies.
 type meshChange struct {
 	command.PlanLine
-	Sites       []string `json:"sites,omitempty"` // none: the whole mesh
+	Sites       []string `json:"sites,omitempty"` // empty if it applies to the whole mesh
 	Disconnects bool     `json:"disconnects,omitempty"`
 
 	Values []valueChange `json:"values,omitempty"`
@@ -51,13 +51,13 @@ type meshChange struct {
 
 type siteState struct {
 	Name     string   `json:"name"`
-	State    string   `json:"state"` // see stateOf
+	State    string   `json:"state"` // one of the constants below, or an enroll.Reach
 	Version  int64    `json:"version,omitempty"`
 	Error    string   `json:"error,omitempty"`
 	Reattach []string `json:"reattach,omitempty"`
 }
 
-// States of a site besides enroll.Offline, TooOld and Failed.
+// The states of a site that has answered. Other sites have the state enroll.Offline, enroll.TooOld or enroll.Failed.
 const (
 	siteReady   = "ready" // it would accept the draft
 	siteRefused = "refused"
@@ -65,7 +65,8 @@ const (
 	siteBehind  = "behind"
 )
 
-// stateOf returns the state of a site for a version, or for a draft if that is 0.
+// stateOf returns the state of a site with respect to a published version. If version is 0, a is the answer to the preview
+// of a draft.
 func stateOf(a *enroll.SiteAnswer, version int64) siteState {
 	s := siteState{Name: a.Site, Version: a.Version, Error: a.Failure, Reattach: a.Reattach}
 	switch {
@@ -135,7 +136,8 @@ func (r *publishReport) addPreview(current, next *config.Mesh, answers []enroll.
 	}
 }
 
-// sectionsOf returns a configuration with only the sections of m. It is empty if they are not valid on their own.
+// sectionsOf returns a configuration that has only the sections of m. The result is empty if those sections are not valid on
+// their own.
 func sectionsOf(m *config.Mesh) *config.Config {
 	c, _ := new(config.Config).WithMesh(m)
 	return cmp.Or(c, new(config.Config))

@@ -11,17 +11,19 @@ import (
 	"sluice/router/control/config"
 )
 
-// A valueChange is an attribute that two versions state differently. A value is empty if it is not set.
+// A valueChange is an attribute whose value differs between two versions of the configuration. Old or New is empty if that
+// version does not set the attribute.
 type valueChange struct {
 	Attribute string `json:"attribute"`
 	Old       string `json:"old,omitempty"`
 	New       string `json:"new,omitempty"`
 }
 
-// addValues completes the routers' preview. The values come from the two versions, which hold no passwords or
-// keys, so nothing of a site's own files is shown, and older routers need not report them.
+// addValues adds the old and new attribute values to the lines of the routers' preview. It takes them from the two versions
+// of the mesh configuration, whose settings include no passwords or keys. The output therefore shows nothing from a site's
+// own files, and works with older routers, which do not report values.
 func (r *publishReport) addValues(current, next *config.Mesh) {
-	lines := map[string]*meshChange{} // the first for each entity
+	lines := map[string]*meshChange{} // the first line about each entity
 	for i, c := range slices.Backward(r.Changes) {
 		if strings.ContainsAny(c.Sign, "+-~") {
 			lines[c.What] = &r.Changes[i]
@@ -66,7 +68,7 @@ func redactURLs(text string) string {
 	return urlQuery.ReplaceAllString(urlUser.ReplaceAllString(text, "${1}xxxxx@"), "${1}xxxxx")
 }
 
-// text describes the change below a line with the given sign.
+// text formats the change for printing below a preview line that has the given sign.
 func (v valueChange) text(sign string) string {
 	if sign == "+" && v.Old == "" || sign == "-" && v.New == "" {
 		return v.Attribute + ": " + v.Old + v.New
@@ -75,7 +77,8 @@ func (v valueChange) text(sign string) string {
 	return v.Attribute + ": " + cmp.Or(old, "(not set)") + " -> " + cmp.Or(now, "(not set)")
 }
 
-// withoutCommonItems shortens a list that shares many items with another one, so that the difference stands out.
+// withoutCommonItems shortens a comma-separated list that shares more than maxNamed items with other. It replaces the shared
+// items with their count, so that the difference stands out.
 func withoutCommonItems(list, other string) string {
 	inOther := map[string]bool{}
 	for item := range strings.SplitSeq(other, ",") {

@@ -58,7 +58,7 @@ func meshCA(c *cli.Context, dir enroll.Dir, path string) error {
 	}
 	write := files.Create
 	if old, err := files.Read(path, files.MaxPEM); err == nil {
-		if write = files.Replace; !enroll.IsExportedCA(old) { // a slip must not overwrite a key
+		if write = files.Replace; !enroll.IsExportedCA(old) { // a mistyped path must not overwrite a key
 			return fmt.Errorf("%s exists, and has something other than a mesh's CA; remove it, or choose another name", path)
 		}
 	}
@@ -162,7 +162,7 @@ func meshRenew(c *cli.Context, dir enroll.Dir, _ string) error {
 	return nil
 }
 
-// followMesh points the client's context at another site if its own no longer takes clients.
+// followMesh points the client's saved context at another site if the site in its URL has stopped accepting clients.
 func followMesh(c *cli.Context, s enroll.ClientStatus, dir enroll.Dir) {
 	if len(s.GoneHosts) == 0 || s.Host == "" {
 		return

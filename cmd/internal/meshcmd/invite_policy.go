@@ -10,8 +10,9 @@ import (
 	"sluice/router/control/policy"
 )
 
-// policyObjection says why the policy at the CA's site would not serve a new edge site or client, or "". It ignores
-// remoteHosts, because the newcomer's address is not known. No policy applies to interior sites.
+// policyObjection returns a warning if the policy at the CA's site would refuse the invited edge site or client, or would
+// confine the site to a tenant. Otherwise it returns "". It ignores remoteHosts, because the IP address of the new member is
+// not known. No policy applies to interior sites.
 func policyObjection(dir enroll.Dir, i enroll.Invitation, via string) string {
 	if i.Role == enroll.Interior {
 		return ""

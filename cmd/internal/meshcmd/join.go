@@ -44,7 +44,7 @@ func httpsCAFlag() cli.Flag {
 	return &cli.StringFlag{Name: "https-ca", Usage: "trust the CAs in `FILE` for wss, instead of the system's"}
 }
 
-// httpsRoots returns nil without --https-ca.
+// httpsRoots returns the CAs in the file of --https-ca, or nil if that option is not given.
 func httpsRoots(c *cli.Context) (*x509.CertPool, error) {
 	if c.String("https-ca") == "" {
 		return nil, nil
@@ -102,7 +102,8 @@ func meshJoin(c *cli.Context, dir enroll.Dir, arg string) error {
 	return nil
 }
 
-// explainJoin gives remedies as options, where a connector's errors name attributes.
+// explainJoin replaces the advice in a connection error. The original advice names attributes of a connector, but the user
+// of this command needs command-line options. Other errors are returned unchanged.
 func explainJoin(err error, o enroll.JoinOptions) error {
 	if !errors.Is(err, enroll.ErrConnect) {
 		return err

@@ -13,7 +13,7 @@ import (
 	"sluice/router/control/enroll"
 )
 
-// clientHostsFlag returns nil without --client-hosts. Hosts without a port get port.
+// clientHostsFlag parses --client-hosts, with port as the default port. It returns nil if the option is not given.
 func clientHostsFlag(c *cli.Context, port string) ([]string, error) {
 	if !c.IsSet("client-hosts") {
 		return nil, nil
@@ -31,7 +31,7 @@ func (s siteConfig) clientListenAddress() string {
 		return "none"
 	}
 	first, _ := enroll.ParseAddress(s.ClientHosts[0])
-	for _, host := range s.ClientHosts[1:] { // loopback only if all are
+	for _, host := range s.ClientHosts[1:] { // with different hosts, listen on all interfaces even if the first is loopback
 		if at, _ := enroll.ParseAddress(host); at.Host != first.Host {
 			return cmp.Or(s.ClientListen, ":"+first.Port)
 		}
@@ -45,7 +45,8 @@ func (w *confWriter) clientListener(address string) {
 		"idleTimeoutSeconds", clientIdleSeconds)
 }
 
-// approve replaces the hosts that a joining site has asked for with those that the CA has approved, which include them.
+// approve replaces the client hosts that a joining site has requested with the hosts that the CA has approved, which include
+// the requested host names. It warns if the site wanted a listener for clients, but the CA has approved no host.
 func (s *siteConfig) approve(c *cli.Context, hosts []string) {
 	asked := s.ClientHosts
 	s.ClientHosts = hosts
@@ -56,7 +57,7 @@ func (s *siteConfig) approve(c *cli.Context, hosts []string) {
 		return
 	}
 	if asked != nil && s.ClientListen == "" && !slices.Contains(hosts, asked[0]) && !strings.HasSuffix(asked[0], ":"+enroll.DefaultClientPort) {
-		_, port, _ := net.SplitHostPort(asked[0]) // one that --client-hosts names, and the invitation does not
+		_, port, _ := net.SplitHostPort(asked[0]) // --client-hosts names this port, and the invitation does not
 		s.ClientListen = ":" + port
 	}
 }
@@ -67,7 +68,8 @@ func (s siteConfig) noteClients(c *cli.Context) {
 	}
 }
 
-// noteClientListener prints the section that an existing site needs. Its configuration file is its own.
+// noteClientListener prints the listener section that an existing site needs for its client hosts, or advises removing the
+// listener if there are none. The command does not edit the site's configuration file, which belongs to its operator.
 func noteClientListener(c *cli.Context, site string, hosts []string) {
 	if len(hosts) == 0 {
 		command.Notef(c, "Remove the listener \"clients\" from the sluice.conf of %s. Clients accept the certificate that it has until that expires.", site)
@@ -79,7 +81,8 @@ func noteClientListener(c *cli.Context, site string, hosts []string) {
 	_, _ = c.App.Writer.Write(w.Bytes())
 }
 
-// noteSharedHosts says if other sites have a client host of this one. Certificates do not name the port.
+// noteSharedHosts prints a note for each client host that the given site shares with another site. It ignores ports, because
+// certificates do not name them.
 func noteSharedHosts(c *cli.Context, dir enroll.Dir, site string) {
 	hosts, _ := dir.ClientHosts() // the command has just read the directory
 	name := func(hostPort string) string {

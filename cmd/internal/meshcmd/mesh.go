@@ -44,8 +44,9 @@ func Mesh() *cli.Command {
 	}
 }
 
-// meshSubcommand completes a subcommand that works on a site's directory. Its ArgsUsage is empty, one
-// word, or one word in brackets if the argument is optional.
+// meshSubcommand adds --dir to a subcommand that works on a site's directory, and gives it an action that checks the
+// arguments and calls run. The subcommand's ArgsUsage must be empty, one word, or one word in brackets if the argument is
+// optional.
 func meshSubcommand(cmd *cli.Command, run func(c *cli.Context, dir enroll.Dir, arg string) error) *cli.Command {
 	cmd.Flags = append(cmd.Flags,
 		&cli.StringFlag{Name: "dir", Value: command.MeshDir, EnvVars: []string{command.MeshDirVariable}, Usage: "the site's files are in `DIR`"})
@@ -58,7 +59,7 @@ func meshSubcommand(cmd *cli.Command, run func(c *cli.Context, dir enroll.Dir, a
 			return command.Usagef("--dir must name a directory")
 		}
 		dir := enroll.Dir(files.Whole(c.String("dir")))
-		if cmd.Name == "list" || cmd.Name == "show" { // they only read
+		if cmd.Name == "list" || cmd.Name == "show" { // these only read, so they skip the checks below
 			return run(c, dir, "")
 		}
 		if err := checkClock(time.Now()); err != nil {
@@ -72,7 +73,8 @@ func meshSubcommand(cmd *cli.Command, run func(c *cli.Context, dir enroll.Dir, a
 	return cmd
 }
 
-// A clock outside these years is taken to be wrong. Nothing that it dates would be valid at the other sites.
+// A system clock outside these years is assumed to be wrong. Certificates and tokens dated by it would not be valid at the
+// other sites.
 const earliestYear, latestYear = 2026, 2075
 
 func checkClock(now time.Time) error {

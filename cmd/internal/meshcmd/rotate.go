@@ -61,7 +61,8 @@ func finishRotation(c *cli.Context, dir enroll.Dir) error {
 	return nil
 }
 
-// noteApplications names all who may have the old CA in memory. A router cannot see which CAs a client trusts.
+// noteApplications lists the clients and users whose applications may still have the old CA in memory. It lists them all,
+// because a router cannot see which CAs a client trusts.
 func noteApplications(c *cli.Context, dir enroll.Dir) {
 	all, _, _ := dir.List() // the command has just read the directory
 	var clients []string

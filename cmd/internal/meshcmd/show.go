@@ -24,11 +24,11 @@ func meshShowCommand() *cli.Command {
 	}, meshShow)
 }
 
-// showReport is what "mesh show" prints as an object.
+// A showReport is the JSON or YAML output of "mesh show".
 type showReport struct {
 	Version  int64  `json:"version"` // 0: the mesh has no configuration
 	Previous int64  `json:"previous,omitempty"`
-	Applied  int64  `json:"applied"` // what this site's router last had in force
+	Applied  int64  `json:"applied"` // the version that this site's router last applied
 	Text     string `json:"text"`    // in the .conf syntax
 
 	Configuration json.RawMessage `json:"configuration"` // the same, as a list of sections

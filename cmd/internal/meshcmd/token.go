@@ -20,7 +20,7 @@ import (
 func tokenText(c *cli.Context, arg string) (string, error) {
 	path, isFile := strings.CutPrefix(arg, "file:")
 	switch {
-	case isFile: // all of it, as mail may have wrapped the line
+	case isFile: // read the whole file, because email may have wrapped the token
 		return files.ReadText(path, files.MaxPassword)
 	case arg != "-":
 		secret, _, err := auth.ResolvePassword(arg, auth.PasswordForms{})
@@ -47,7 +47,7 @@ func promptToken(c *cli.Context) (string, error) {
 		_, _ = fmt.Fprintln(c.App.ErrWriter)
 	}()
 	input := make(chan []byte)
-	go func() { // a read from a terminal cannot be cancelled, so this ends with the process
+	go func() { // a read from a terminal cannot be cancelled, so this goroutine may last until the process exits
 		defer close(input)
 		for {
 			buf := make([]byte, 4096)
@@ -62,7 +62,8 @@ func promptToken(c *cli.Context) (string, error) {
 }
 
 const (
-	// pasteGap is the silence that ends a paste. What is left unread would run in the shell.
+	// pasteGap is how long input must pause before a paste counts as complete. Returning earlier would leave the rest of the
+	// paste for the shell to execute.
 	pasteGap = 250 * time.Millisecond
 
 	keyInterrupt = 0x03 // Ctrl-C
@@ -89,7 +90,7 @@ func readPasted(input <-chan []byte, w io.Writer) (string, error) {
 			case len(keys) == 1 && keys[0] == keyErase:
 				text = text[:max(checked, len(text)-1)]
 			default:
-				if len(text) > files.MaxPassword { // too long already, but its end is still awaited
+				if len(text) > files.MaxPassword { // limit the memory, but keep reading until the paste ends
 					text = text[:max(checked, files.MaxPassword)]
 				}
 				text = append(text, keys...)

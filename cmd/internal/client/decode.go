@@ -10,8 +10,8 @@ import (
 	"sluice/amqp/messaging"
 )
 
-// decodeMessage fills in the sections of m. A message that go-amqp refuses is reduced to the sections
-// that commands print and to the types that go-amqp supports.
+// decodeMessage decodes payload into m. If go-amqp cannot decode the message, decodeMessage removes the footer, which no
+// command prints, converts the values to types that go-amqp supports, and tries again.
 func decodeMessage(m *goamqp.Message, payload []byte) error {
 	empty := *m
 	if m.UnmarshalBinary(payload) == nil {

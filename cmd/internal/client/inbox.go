@@ -22,14 +22,14 @@ import (
 // go-amqp closes the link on valid messages that it cannot decode, such as those with a char or a decimal.
 // The Inbox therefore takes the payload out of each transfer, and leaves only credit and settlement to go-amqp.
 //
-// go-amqp also does not count an aborted delivery, and so loses one credit with each. The Inbox shows it an empty,
-// settled message instead, which Receive skips.
+// go-amqp also does not count an aborted delivery, and so loses one credit for each abort. The Inbox therefore passes
+// go-amqp an empty, settled message instead, which Receive skips.
 type Inbox struct {
 	MaxMessageSize int    // a larger message ends the connection; 0: no limit
 	OnAbort        func() // called by Receive for each aborted delivery; may be nil
 
-	mu         sync.Mutex
-	deliveries []delivery // ended ones, in order of arrival; bounded by the receiver's credit
+	mu         sync.Mutex // guards deliveries and attach
+	deliveries []delivery // complete or aborted, in order of arrival; bounded by the receiver's credit
 	attach     *frames.Attach
 }
 
@@ -64,7 +64,7 @@ func (in *Inbox) Receive(ctx context.Context, receiver *goamqp.Receiver) (*goamq
 		if d := in.pop(); !d.aborted {
 			return decoded(m, d.payload)
 		}
-		_ = receiver.IssueCredit(1) // fails if go-amqp manages the credit, and then it has renewed this one
+		_ = receiver.IssueCredit(1) // fails if go-amqp manages the credit, in which case go-amqp replenishes it
 		if in.OnAbort != nil {
 			in.OnAbort()
 		}
@@ -102,11 +102,11 @@ func (in *Inbox) intercept(c net.Conn) net.Conn {
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.deliveries, in.attach = nil, nil // of an earlier connection
+	in.deliveries, in.attach = nil, nil // discard the state of an earlier connection
 	return &inboxConn{Conn: c, inbox: in, source: bufio.NewReaderSize(c, 64<<10)}
 }
 
-// inboxConn passes every frame on, transfers without their payload.
+// An inboxConn passes every incoming frame on to go-amqp. It removes the payload from transfers, and gives it to the Inbox.
 type inboxConn struct {
 	net.Conn
 	inbox   *Inbox

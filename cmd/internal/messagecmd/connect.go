@@ -12,8 +12,8 @@ import (
 	"sluice/cmd/internal/command"
 )
 
-// withAddress returns the address that is meant, and how to connect. An address may be a URL that
-// has both.
+// withAddress returns the connection options and the AMQP address for an ADDRESS argument. The argument is either a plain
+// address, or a URL that names both the server and the address.
 func withAddress(c *cli.Context, address string) (client.Options, string, error) {
 	scheme, _, isURL := strings.Cut(address, "://")
 	url := ""
@@ -31,7 +31,8 @@ func withAddress(c *cli.Context, address string) (client.Options, string, error)
 	return o, address, err
 }
 
-// notAttached says why there is no link, unless the user has had enough.
+// notAttached returns the error for a failed attach. It reports an interruption if ctx has ended, and otherwise explains
+// err. A refusal with one of temporaryConditions becomes a temporaryError.
 func notAttached(ctx context.Context, err error, address string) error {
 	if ctx.Err() != nil {
 		return command.Messagesf("interrupted while waiting for the router to accept the link")

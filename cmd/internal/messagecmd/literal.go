@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// literal returns a value so that its type shows, as far as that matters to a selector. Text is quoted only if it could be
-// taken for something else.
+// literal formats a value so that its type is visible, as far as the type matters to a selector. A string is quoted only if
+// it could be mistaken for another type.
 func literal(v any) string {
 	if s, is := v.(string); is && !resemblesLiteral(s) {
 		return s
@@ -22,7 +22,7 @@ func resemblesLiteral(s string) bool {
 	return err == nil || s == "" || slices.Contains([]string{"true", "false", "null"}, s) || strings.ContainsAny(s[:1], `"[{`)
 }
 
-// element is literal for a part of a list or map, in which all text is quoted.
+// element is like literal, but quotes every string. It formats the elements of lists and maps.
 func element(v any) string {
 	var parts []string
 	switch v := v.(type) {

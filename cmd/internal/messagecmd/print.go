@@ -36,7 +36,8 @@ func (r *reporter) printOrRelease(ctx context.Context, receiver *goamqp.Receiver
 	return fmt.Errorf("%w, so the message was not accepted: %w; free some space or redirect the output", errOutput, err)
 }
 
-// topicAnnotation has the topic of a message that a wildcard or shared subscription receives.
+// topicAnnotation is the message annotation that names the topic of a message received through a wildcard or shared
+// subscription.
 const topicAnnotation = "x-opt-sluice.address"
 
 // text returns a message as it is printed. Without --headers, a pipe gets only the body.

@@ -9,7 +9,8 @@ import (
 
 const propertyTypes = "boolean, int, long, float, double or string"
 
-// typedProperties splits lists such as a:int=1,b:int=2. Only a string can have a comma, and takes all the rest.
+// typedProperties splits lists such as a:int=1,b:int=2 into their items. A string value may contain commas, so it extends to
+// the end of its argument.
 func typedProperties(args []string) (items []string) {
 	for _, arg := range args {
 		for {

@@ -63,7 +63,7 @@ func standardProperties(c *cli.Context) (p goamqp.MessageProperties, err error) 
 	return p, err
 }
 
-// timestamp returns nil if the option is not given.
+// timestamp parses an option as an RFC 3339 time. It returns nil if the option is not given.
 func timestamp(c *cli.Context, name string) (*time.Time, error) {
 	if !command.Given(c, name) {
 		return nil, nil

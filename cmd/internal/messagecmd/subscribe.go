@@ -11,7 +11,7 @@ import (
 	"sluice/cmd/internal/command"
 )
 
-// A subscription is what receive asks of its source besides the address.
+// A subscription has the filters and the name of the shared subscription that "sluice receive" requests in its attach.
 type subscription struct{ selector, sql, share string }
 
 const sqlFilterCode = 0x120
@@ -30,7 +30,7 @@ func newSubscription(c *cli.Context) (subscription, error) {
 	return s, nil
 }
 
-// request follows the AMQP JMS mapping, which brokers understand too.
+// request adds the subscription to o and returns o. It follows the AMQP JMS mapping, which brokers understand too.
 func (s subscription) request(o *goamqp.ReceiverOptions) *goamqp.ReceiverOptions {
 	if s.selector != "" {
 		o.Filters = []goamqp.LinkFilter{goamqp.NewSelectorFilter(s.selector)}

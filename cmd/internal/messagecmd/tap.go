@@ -17,7 +17,7 @@ import (
 	"sluice/router/address"
 )
 
-// The protocol is that of router/internal/operations/tap.
+// Package router/internal/operations/tap defines the protocol of taps.
 const (
 	tapSource     = "_local/" + address.Protocol + "/tap"
 	tapCapability = "sluice.tap"
@@ -77,7 +77,7 @@ func tap(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	defer k.close() // which ends the tap in any case
+	defer k.close() // closing the connection also ends the tap
 	if err := k.connect(signals); err != nil {
 		return err
 	}
@@ -112,7 +112,8 @@ func tap(c *cli.Context) error {
 	return command.Failed(client.Explain(err, source))
 }
 
-// printAll prints what one connection brings, until count messages have been shown in all.
+// printAll prints the records that arrive on one connection, until count messages have been shown over all connections. A
+// count of 0 means no limit.
 func (p *tapPrinter) printAll(ctx context.Context, inbox *client.Inbox, receiver *goamqp.Receiver, count int) (err error) {
 	for err == nil && (count == 0 || p.messages.Load() < uint64(count)) {
 		var m *goamqp.Message
@@ -123,13 +124,14 @@ func (p *tapPrinter) printAll(ctx context.Context, inbox *client.Inbox, receiver
 	return err
 }
 
-// attachTap asks for a tap. A router that knows taps offers the capability, also before it refuses one.
+// attachTap attaches the link that requests a tap. A router that supports taps offers tapCapability in its attach even if it
+// then refuses the tap, so a missing capability means that taps are not supported.
 func attachTap(ctx context.Context, conn *goamqp.Conn, inbox *client.Inbox, request map[string]any) (*goamqp.Receiver, error) {
 	unsupported := command.Messagesf("the server does not support taps; connect to a newer sluice router")
-	if command.BrokerOf(conn) != "" { // it would make a queue of the source
+	if command.BrokerOf(conn) != "" { // a broker would create a queue named after the source
 		return nil, unsupported
 	}
-	text, _ := json.Marshal(request) // of strings and numbers
+	text, _ := json.Marshal(request) // cannot fail for strings and numbers
 	session, err := conn.NewSession(ctx, nil)
 	if err != nil {
 		return nil, notAttached(ctx, err, tapSource)

@@ -27,7 +27,7 @@ type tapRecord struct {
 	Routers []tapStatus `json:"routers"`
 }
 
-// tapFacts are what the routers know of a message besides its content.
+// tapFacts is the routers' information about a tapped message, apart from its content.
 type tapFacts struct {
 	Address   string     `json:"address"`
 	Time      time.Time  `json:"time"`
@@ -36,7 +36,7 @@ type tapFacts struct {
 	Receivers []tapParty `json:"receivers"`
 	Copies    int        `json:"copies"`
 	Outcome   string     `json:"outcome"`
-	CountedAs string     `json:"counted_as,omitempty"` // in the balance, once the message has ended
+	CountedAs string     `json:"counted_as,omitempty"` // how the address's statistics count it, once it has ended
 	Error     string     `json:"error,omitempty"`
 	LatencyUS *int64     `json:"latency_us,omitempty"`
 	Truncated bool       `json:"truncated,omitempty"`
@@ -68,17 +68,18 @@ type tapStatus struct {
 	LinkRoutes bool   `json:"link_routes,omitempty"`
 }
 
-// A tapPrinter prints messages on stdout. What concerns the tap itself goes to stderr, unless objects are printed.
+// A tapPrinter prints tapped messages on stdout. Notes about the tap itself go to stderr, except with JSON or YAML output,
+// where they are objects on stdout.
 type tapPrinter struct {
 	*reporter
 	source string
 	bodies bool
 
-	started  bool            // the router has told its status
-	missing  map[string]bool // routers that show nothing
-	warned   bool            // of link routes
+	started  bool            // a router's status has arrived
+	missing  map[string]bool // routers whose latest status is not "tapped"
+	warned   bool            // the warning about link routes has been printed
 	skipped  uint64
-	reported uint64 // of skipped
+	reported uint64 // how many of the skipped messages have been reported
 	noted    time.Time
 }
 
@@ -183,7 +184,7 @@ func (p *tapPrinter) printMessage(f tapFacts, size int64, m *goamqp.Message) err
 	for line := range strings.Lines(headerLines(m)) {
 		b.WriteString("  " + line)
 	}
-	if p.bodies { // behind a bar, so that a body cannot pose as another message
+	if p.bodies { // prefix each line with a bar, so that a body cannot pose as another message
 		body := render.Text(tappedBody(m))
 		if f.Undecoded {
 			body = "[AMQP encoding] " + body
@@ -209,12 +210,13 @@ func tappedBody(m *goamqp.Message) string {
 	return bodyText(m)
 }
 
-// finish prints the totals, and names the routers that showed nothing at the end.
+// finish prints the totals, and names the routers that were not tapped when the tap ended.
 func (p *tapPrinter) finish() {
 	missing := slices.AppendSeq([]string{}, maps.Keys(p.missing))
 	slices.Sort(missing)
 	if p.objects() {
-		_ = p.object(map[string]any{"type": "report", "messages": p.messages.Load(), "skipped": p.skipped, "not_tapped": missing}) // as reporter.finish
+		// A write error is ignored, as in reporter.finish.
+		_ = p.object(map[string]any{"type": "report", "messages": p.messages.Load(), "skipped": p.skipped, "not_tapped": missing})
 		return
 	}
 	text := fmt.Sprintf("showed %s, skipped %d", command.Plural(p.messages.Load(), "message"), p.skipped)

@@ -25,7 +25,7 @@ const maxTraceLimit = 1000
 
 // Trace returns the command "sluice trace".
 func Trace() *cli.Command {
-	unchecked := []string{"file", "lines", "size", "user-id", "absolute-expiry-time"} // a trace cannot tell their effect
+	unchecked := []string{"file", "lines", "size", "user-id", "absolute-expiry-time"} // a trace cannot predict their effect
 	envelope := slices.DeleteFunc(messageFlags(), func(f cli.Flag) bool { return slices.Contains(unchecked, f.Names()[0]) })
 	return &cli.Command{
 		Name:      "trace",
@@ -98,7 +98,8 @@ func runTrace(c *cli.Context) error {
 	return printTrace(c, result)
 }
 
-// traceLogin keeps --user from being the login, unless it comes with a password.
+// traceLogin chooses the user that the command logs in as. For a trace, --user names the simulated sender, and is the login
+// only if --password is given too. Otherwise the login is --login, or the user of the context.
 func traceLogin(c *cli.Context, o *client.Options) error {
 	switch {
 	case command.Given(c, "login"):
@@ -147,7 +148,9 @@ func traceQuery(c *cli.Context, address string, o client.Options) (map[string]an
 	}, nil
 }
 
-// trace carries questions and answers between the routers until the first one has the result, which is JSON.
+// trace runs a trace and returns its result as JSON. The starting router answers each GET-TRACE either with the result or
+// with questions for other routers. trace sends these questions, and passes the answers to the starting router in the next
+// request.
 func trace(ctx context.Context, a *command.Agents, routers, edges []string, body map[string]any) ([]byte, error) {
 	c, err := a.Connect(ctx)
 	if err != nil {
@@ -213,7 +216,7 @@ func askTrace(ctx context.Context, n *management.Node, question any) map[string]
 	return map[string]any{"answer": reply.Body}
 }
 
-// statusCode is that of a request that a router has refused; 0 for other errors.
+// statusCode returns the status code with which a router has refused a request, or 0 for any other error.
 func statusCode(err error) int {
 	if refused, ok := errors.AsType[*management.StatusError](err); ok {
 		return refused.Code

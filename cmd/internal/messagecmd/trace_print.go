@@ -15,11 +15,11 @@ import (
 
 const (
 	traceWidth = 100
-	// maxTraceIndent is in cells. The tree of a longer path loses its left part.
+	// maxTraceIndent is the maximum indentation of the tree, in terminal cells. Deeper indentation is cut off on the left.
 	maxTraceIndent = 48
 )
 
-// A traceResult has what the text needs of the router's JSON.
+// A traceResult has the fields of the router's JSON that the text output needs.
 type traceResult struct {
 	Result, Summary string
 	Complete        bool
@@ -52,7 +52,8 @@ func (r *traceResult) text() string {
 	r.Path.write(&b, "", "")
 	b.WriteByte('\n')
 	summary := r.Summary
-	if ends, older := strings.CutPrefix(summary, "The message would be delivered. It can reach "); older { // more than that router knows
+	// Older routers say that the message would be delivered, which they cannot know.
+	if ends, older := strings.CutPrefix(summary, "The message would be delivered. It can reach "); older {
 		summary = "The message can reach " + strings.TrimSuffix(ends, ".") + ", which may still reject or release it."
 	}
 	writeWrapped(&b, "", "", summary)
@@ -62,7 +63,8 @@ func (r *traceResult) text() string {
 	return b.String()
 }
 
-// write prints a step behind first, and what is below it behind indent.
+// write prints a step and the tree of steps below it. The step's first line has the prefix first, and all further lines
+// begin with indent.
 func (s *traceStep) write(b *strings.Builder, first, indent string) {
 	line := strings.TrimPrefix(s.Kind+" "+s.Name, "omitted ")
 	if s.Detail != "" {
@@ -97,7 +99,8 @@ func shortIndent(indent string) string {
 	return indent
 }
 
-// writeWrapped prints text in lines of at most traceWidth cells. It breaks a word only if that fits no line.
+// writeWrapped prints text in lines of at most traceWidth cells. The first line has the prefix first, and the others have
+// indent. It breaks a word only if the word does not fit on a line of its own.
 func writeWrapped(b *strings.Builder, first, indent, text string) {
 	line, empty := first, true
 	flush := func() {

@@ -10,7 +10,7 @@ import (
 	"sluice/cmd/internal/command"
 )
 
-// allCommands yields every command that people type, with its full name such as "mesh init".
+// allCommands yields every command that is not hidden, and its subcommands, each with its full name, such as "mesh init".
 func allCommands(app *cli.App) iter.Seq2[string, *cli.Command] {
 	return func(yield func(string, *cli.Command) bool) {
 		for _, c := range shown(app) {
@@ -26,7 +26,7 @@ func allCommands(app *cli.App) iter.Seq2[string, *cli.Command] {
 	}
 }
 
-// parentOf returns the command that the running one is a subcommand of, or nil.
+// parentOf returns the parent of the running command, or nil if the running command is not a subcommand.
 func parentOf(c *cli.Context) *cli.Command {
 	for _, parent := range c.App.Commands {
 		if slices.Contains(parent.Subcommands, c.Command) {
@@ -47,7 +47,7 @@ func commandLine(c *cli.Context) string {
 	return "sluice " + c.Command.Name
 }
 
-// subcommandFlags returns the options of all subcommands of c.
+// subcommandFlags returns a synthetic command that has the flags of all subcommands of c.
 func subcommandFlags(c *cli.Command) *cli.Command {
 	all := new(cli.Command)
 	for _, sub := range c.Subcommands {

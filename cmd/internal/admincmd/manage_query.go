@@ -9,10 +9,11 @@ import (
 	"sluice/cmd/internal/render"
 )
 
-// queryKeys are the members of the body of a QUERY. Routers ignore others, which would hide a typo.
+// queryKeys are the valid keys in the body of a QUERY. Routers ignore unknown keys, which would hide a typo, so the command
+// rejects them.
 var queryKeys = []string{"attributeNames", "where", "orderBy", "limit", "totals"}
 
-// queryBody parses --body. Its attributeNames become the arguments.
+// queryBody parses --body. It removes attributeNames from the result, and appends those names to the command's arguments.
 func (m *managing) queryBody() (map[string]any, error) {
 	if m.body == "" {
 		return nil, nil
@@ -45,7 +46,8 @@ func (m *managing) queryBody() (map[string]any, error) {
 	return body, nil
 }
 
-// noteSelection reports what the first page says besides its rows.
+// noteSelection prints notes about the first page of a query: that the router has ignored --body, and the totals, if the
+// page has any.
 func (m *managing) noteSelection(body map[string]any, p *management.Page) {
 	if len(body) > 0 && !p.Selected {
 		m.note("the router has ignored --body, and lists all entities")

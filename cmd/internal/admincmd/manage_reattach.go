@@ -17,13 +17,13 @@ import (
 )
 
 const (
-	// defaultDrainTime ends well before a router refuses the attaches that wait for the change.
+	// defaultDrainTime is the default of --wait. It ends well before a router refuses the attaches that wait for the change.
 	defaultDrainTime = 15 * time.Second
 	drainInterval    = 100 * time.Millisecond
 	// receiverReturnTime is how long receivers have to attach again before senders may.
 	receiverReturnTime = 2 * time.Second
 
-	maxNameBytes     = 128 << 10 // in one request; half of what a router takes
+	maxNameBytes     = 128 << 10 // bytes of address names in one request; half of a router's limit
 	parallelRouters  = 32
 	maxReportedNames = 10
 )
@@ -35,7 +35,7 @@ type reattachment struct {
 	nodes []*management.Node
 }
 
-// An answer is that of one router to a step.
+// An answer is one router's result for a step. It has a body for each request that the step was split into.
 type answer struct {
 	node   *management.Node
 	bodies []map[string]any
@@ -95,8 +95,8 @@ func (r *reattachment) findRouters(ctx context.Context) error {
 	return err
 }
 
-// list returns the addresses with pending changes, and the exchanges that feed them. It drops the
-// routers that do not know the operation.
+// list returns the addresses with pending changes, and the exchanges that feed those addresses. It removes the routers that
+// do not support REATTACH from r.nodes.
 func (r *reattachment) list(ctx context.Context) (pending, exchanges []string, err error) {
 	answers := r.step(ctx, "list", r.arguments)
 	answers = slices.DeleteFunc(answers, func(a answer) bool {
@@ -130,7 +130,8 @@ func collectNames(answers []answer, key string) (names []string) {
 	return slices.Compact(names)
 }
 
-// change does everything but resume.
+// change drains the paused addresses, switches the pending ones to their new settings, and gives receivers time to attach
+// again. The caller sends the step "resume", even if change fails.
 func (r *reattachment) change(ctx context.Context, pending, paused []string) error {
 	if err := r.drain(ctx, paused); err != nil {
 		return err
@@ -141,7 +142,9 @@ func (r *reattachment) change(ctx context.Context, pending, paused []string) err
 	return sleep(ctx, receiverReturnTime)
 }
 
-// drain waits until nothing is under way twice in a row: a message can move between two routers' answers.
+// drain repeats the step "stop" until no router has unfinished messages or senders, twice in a row. Once is not enough,
+// because a message can move from one router to another between their answers. When --wait has passed, drain fails, unless
+// --force is given.
 func (r *reattachment) drain(ctx context.Context, names []string) error {
 	deadline := time.Now().Add(r.wait)
 	for quiet := 0; ; {
@@ -216,7 +219,8 @@ func sendStep(ctx context.Context, node *management.Node, step string, names []s
 	}
 }
 
-// failure returns the first error. It drops routers that do not answer, which is an error unless --force is given.
+// failure returns the first error among the answers. It also removes the routers that did not answer from r.nodes. With
+// --force, a missing answer is not an error.
 func (r *reattachment) failure(answers []answer) (first error) {
 	for _, a := range answers {
 		_, silent := errors.AsType[*management.NoAnswer](a.err)

@@ -57,8 +57,8 @@ type reloadReport struct {
 	Problems []reloadProblem `json:"problems"`
 	Error    string          `json:"error,omitempty"` // why there is no result
 
-	// Addresses in use that keep their old settings. Older routers do not report them.
-	Pending      []string `json:"pending,omitempty"` // the first few
+	// The addresses that are in use and so keep their old settings. Older routers do not report them.
+	Pending      []string `json:"pending,omitempty"` // the first few names; PendingCount counts all
 	PendingCount int      `json:"pendingCount,omitempty"`
 
 	status int
@@ -67,7 +67,7 @@ type reloadReport struct {
 type reloadProblem struct {
 	config.Position
 	Warning bool   `json:"warning"`
-	Text    string `json:"text,omitempty"` // absent without file access
+	Text    string `json:"text,omitempty"` // empty if managementFileAccess excludes the client
 }
 
 func runReload(c *cli.Context) error {
@@ -89,7 +89,7 @@ func runReload(c *cli.Context) error {
 	if err != nil {
 		return command.NotAnswered(ctx, err)
 	}
-	if s.all { // last, since its reload may close this connection
+	if s.all { // reload the directly connected router last, because its reload may close this connection
 		routers = append(routers[1:], routers[0])
 	}
 	reports, status := []reloadReport{}, command.ExitOK
@@ -146,8 +146,9 @@ const (
 	maxDetailsFile = 16 << 20
 )
 
-// addDetails fills in the withheld texts, if this process can read the file where the router has left them.
-// The id tells that file from one of another machine or reload.
+// addDetails fills in the error texts that the router has withheld from its answer, if this process can read the file to
+// which the router has written them. The file must contain id, so that a file of another machine or another reload is not
+// used.
 func (r *reloadReport) addDetails(path, id string) {
 	if filepath.Base(path) != detailsFile {
 		return

@@ -11,7 +11,8 @@ import (
 	"sluice/router/control/schema"
 )
 
-// decode reads the one YAML document of a contexts file. Errors quote nothing from it, since it may hold passwords.
+// decode parses a contexts file, which must not have more than one YAML document. Errors do not quote the file, because it
+// may contain passwords.
 func (s *Contexts) decode(text string) error {
 	docs, err := files.ParseYAML(text)
 	switch {

@@ -15,7 +15,8 @@ const (
 	MeshDirVariable = "SLUICE_MESH_DIR"
 )
 
-// TimeoutFlag is -t: how long a command waits for its next message or response. If the default is 0, that or less means no limit.
+// TimeoutFlag is -t: how long a command waits for its next message or response. If the default value is positive, the option
+// must be positive too. If the default is 0, an option of 0 or less means no limit.
 func TimeoutFlag(value time.Duration, usage string) cli.Flag {
 	check := func(_ *cli.Context, d time.Duration) error {
 		if d <= 0 && value > 0 {
@@ -61,7 +62,8 @@ func RepeatedFlag(name, usage string, aliases ...string) cli.Flag {
 	return &cli.StringSliceFlag{Name: name, Aliases: aliases, Usage: usage, KeepSpace: true}
 }
 
-// SplitLists replaces each value with its comma-separated items, unless it names something as it stands.
+// SplitLists splits each value at commas, and trims the spaces around the items. It keeps a value unchanged if exists
+// reports true for it, as for the name of a file that contains a comma.
 func SplitLists(values []string, exists func(string) bool) (items []string) {
 	for _, value := range values {
 		if plain := !strings.Contains(value, ",") && value == strings.TrimSpace(value); plain || exists(value) {
@@ -86,5 +88,5 @@ func FlagNamed(c *cli.Command, word string) cli.Flag {
 	return nil
 }
 
-// Given tells whether an option that takes text has any. A variable that is empty gives none.
+// Given reports whether a string option is set to a non-empty value. An empty environment variable does not count.
 func Given(c *cli.Context, name string) bool { return c.IsSet(name) && c.String(name) != "" }

@@ -9,7 +9,7 @@ import (
 	"sluice/router/control/logging"
 )
 
-// PrintProblems prints problems in groups, the gravest first.
+// PrintProblems prints problems grouped by class, the most severe class first.
 func PrintProblems(w io.Writer, problems config.Problems) {
 	problems.ByClass(func(class config.Class, list config.Problems) {
 		_, _ = fmt.Fprintf(w, "%v:\n", class)
@@ -31,7 +31,8 @@ func PrintProblem(w io.Writer, p config.Problem) {
 // minMemoryMB is the smallest supported memory limit. Below it, the program itself leaves too little for messages.
 const minMemoryMB = 64
 
-// LowMemory returns a warning about a limit below the supported minimum, or "". A limit of 0 is not set.
+// LowMemory returns a warning if a memory limit is below the supported minimum, and "" otherwise. A limit of 0 means that
+// none is set.
 func LowMemory(setting string, bytes int64) string {
 	if bytes == 0 || bytes >= minMemoryMB*1e6 {
 		return ""
@@ -39,7 +40,7 @@ func LowMemory(setting string, bytes int64) string {
 	return fmt.Sprintf("%s is below the supported minimum of %d MB, so the router may exceed it, stall or refuse clients; raise it", setting, minMemoryMB)
 }
 
-// OrNone returns an empty list for none, which JSON shows as one.
+// OrNone replaces nil with an empty list, so that JSON shows [] instead of null.
 func OrNone(problems config.Problems) config.Problems {
 	if problems == nil {
 		return config.Problems{}
@@ -47,10 +48,11 @@ func OrNone(problems config.Problems) config.Problems {
 	return problems
 }
 
-// A PlanLine is one thing that a reload would do.
+// A PlanLine describes one effect that a reload would have. Its Sign is + (added), - (removed), ~ (changed), x (fails), !
+// (needs a restart or a reattach), = (kept as management has changed it) or ? (cannot be compared).
 type PlanLine struct {
-	Sign string `json:"sign"` // + comes, - goes, ~ changes, x fails, ! needs a restart or reattach, = stays as management has it, ? not compared
-	What string `json:"what"` // such as listener extra
+	Sign string `json:"sign"` // the kind of effect
+	What string `json:"what"` // the subject, such as "listener extra"
 	Text string `json:"text,omitempty"`
 }
 

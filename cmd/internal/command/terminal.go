@@ -32,7 +32,8 @@ func OnTerminal(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// NewPassword takes the password from the option, a person or a pipe.
+// NewPassword returns a new password for the user with the given name. It uses --password if that is set. Otherwise it
+// prompts twice if standard input is a terminal, and reads the first line if it is not.
 func NewPassword(c *cli.Context, name string) (string, error) {
 	if c.IsSet("password") {
 		secret, _, err := auth.ResolvePassword(c.String("password"), auth.PasswordForms{})
@@ -62,7 +63,7 @@ func NewPassword(c *cli.Context, name string) (string, error) {
 func firstLine(in io.Reader) (string, error) {
 	r := bufio.NewReader(io.LimitReader(in, files.MaxPassword))
 	data, err := r.ReadBytes('\n')
-	if bytes.IndexByte(data, 0) >= 0 || bytes.HasPrefix(data, []byte("\xff\xfe")) { // in UTF-16, that byte ends no line
+	if bytes.IndexByte(data, 0) >= 0 || bytes.HasPrefix(data, []byte("\xff\xfe")) { // in UTF-16, the byte '\n' need not end a line
 		data, err = io.ReadAll(io.MultiReader(bytes.NewReader(data), r))
 	}
 	if len(data) == 0 || err != nil && !errors.Is(err, io.EOF) {
@@ -73,7 +74,7 @@ func firstLine(in io.Reader) (string, error) {
 	return line, err
 }
 
-// prompt asks a person for a password, which is not shown.
+// prompt reads a password from the terminal without echoing it.
 func prompt(c *cli.Context, text string) (string, error) {
 	fd := int(os.Stdin.Fd())
 	state, err := term.GetState(fd)
@@ -86,7 +87,7 @@ func prompt(c *cli.Context, text string) (string, error) {
 	defer close(done)
 	go func() {
 		select {
-		case <-interrupted: // or else the terminal would go on hiding what is typed
+		case <-interrupted: // restore the terminal, or echo would stay off after the process exits
 			_ = term.Restore(fd, state)
 			_, _ = fmt.Fprintln(c.App.ErrWriter)
 			os.Exit(ExitFailed)

@@ -7,7 +7,7 @@ import (
 	"sluice/router/control/schema"
 )
 
-// Plural returns "1 message" and "2 messages".
+// Plural formats a count with a regular noun, such as "1 message" or "2 messages".
 func Plural[N int | uint64](n N, thing string) string {
 	if n == 1 {
 		return "1 " + thing
@@ -15,7 +15,7 @@ func Plural[N int | uint64](n N, thing string) string {
 	return fmt.Sprintf("%d %ss", n, thing)
 }
 
-// PluralOf is plural for things whose plural is irregular.
+// PluralOf is Plural for a noun with an irregular plural.
 func PluralOf(n int, one, several string) string {
 	if n == 1 {
 		return "1 " + one
@@ -23,7 +23,8 @@ func PluralOf(n int, one, several string) string {
 	return fmt.Sprintf("%d %s", n, several)
 }
 
-// Suggest completes an error about a name: with the nearest that there is, or with all.
+// Suggest returns a suffix for an error about an unknown name. It proposes the most similar of the valid names, or lists
+// them all if none is similar.
 func Suggest(name string, names []string) string {
 	if near := DidYouMean(name, names); near != "" {
 		return near
@@ -31,7 +32,7 @@ func Suggest(name string, names []string) string {
 	return "; use " + OrList(names)
 }
 
-// OrList returns "a, b or c".
+// OrList joins words in the form "a, b or c". The list must not be empty.
 func OrList(words []string) string {
 	last := len(words) - 1
 	if last == 0 {
@@ -40,7 +41,7 @@ func OrList(words []string) string {
 	return strings.Join(words[:last], ", ") + " or " + words[last]
 }
 
-// DidYouMean returns the nearest name, to be added to a sentence.
+// DidYouMean returns "; did you mean NAME?" with the known name that is most similar to name, or "" if none is similar.
 func DidYouMean(name string, known []string) string {
 	if near := schema.Nearest(name, known); near != "" {
 		return fmt.Sprintf("; did you mean %s?", near)

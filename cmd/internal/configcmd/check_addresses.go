@@ -14,8 +14,8 @@ import (
 	"sluice/router/control/entities"
 )
 
-// reattaches returns the addresses in use whose links must attach again after the reload. Effects are
-// the reload's other effects.
+// reattaches returns the preview of the addresses in use whose links must attach again after a reload of cfg. The argument
+// effects has the reload's other effects.
 func reattaches(ctx context.Context, a *command.Agents, running, cfg *config.Config, effects []entities.Effect) ([]entities.Effect, error) {
 	if !slices.ContainsFunc(config.Changes(running, cfg), func(c config.Change) bool { return c.Section == "address" || c.Section == "router" }) {
 		return nil, nil

@@ -23,7 +23,7 @@ func explainedCallers(c *cli.Context, cfg *config.Config, rules *policy.Rules) (
 	caller := policy.Caller{Vhost: c.String("vhost"), User: c.String("explain-access"), Host: from, Local: from.IsLoopback()}
 	caller.Groups = strings.FieldsFunc(c.String("groups"), func(r rune) bool { return r == ',' || r == ' ' })
 	if caller.Vhost == "" && !rules.Enabled() {
-		caller.Vhost = "HOSTNAME" // whichever the client requests becomes its tenant
+		caller.Vhost = "HOSTNAME" // a placeholder: the host name that the client requests becomes its tenant
 	}
 	if !c.IsSet("listener") {
 		return rules.Entries(withMeshRole(caller, cfg, cfg.Listeners), cfg.Listeners), nil
@@ -44,15 +44,16 @@ func explainedCallers(c *cli.Context, cfg *config.Config, rules *policy.Rules) (
 	return []policy.Caller{caller.At(l)}, nil
 }
 
-// withMeshRole marks a caller whose credentials are the mesh's. Only the CA's site knows the clients with certificates,
-// so it takes an unknown name for one if the listeners have no logins of their own.
+// withMeshRole sets Enrolled and MeshClient for a caller whose credentials belong to the mesh. Only the CA's site has a list
+// of the clients with certificates. An unknown name is therefore assumed to be such a client, unless one of the listeners
+// has another way to authenticate users.
 func withMeshRole(caller policy.Caller, cfg *config.Config, listeners []config.Listener) policy.Caller {
 	caller.MeshClient = slices.Contains(cfg.Mesh.UserNames(), caller.User)
 	caller.Enrolled = caller.MeshClient
 	if caller.MeshClient || caller.User == policy.Anonymous || cfg.MeshDir() == "" {
 		return caller
 	}
-	members, _, _ := enroll.Dir(cfg.MeshDir()).List() // if they are unreadable, the listeners decide
+	members, _, _ := enroll.Dir(cfg.MeshDir()).List() // if the list is unreadable, the listeners' settings decide below
 	if i := slices.IndexFunc(members, func(m enroll.Listing) bool { return m.Name == caller.User }); i >= 0 {
 		caller.Enrolled, caller.MeshClient = true, members[i].Role != enroll.Edge
 		return caller

@@ -13,8 +13,9 @@ import (
 	"sluice/router/control/schema"
 )
 
-// runningConfig returns the configuration of the router, to compare with cfg, and
-// what management has made (+), changed (~) and removed (-) of it, with the digests of those sections.
+// runningConfig queries the router for its current configuration, to compare with cfg. It also returns the router's
+// attributes managed, which lists the sections that management has created (+), changed (~) or removed (-), and
+// sectionDigests, which has the digests of those sections.
 func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (running *config.Config, managed []string, digests map[string]string, err error) {
 	client, err := a.Connect(ctx)
 	if err != nil {
@@ -56,10 +57,12 @@ func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (
 	return running, managed, digests, nil
 }
 
-// implicit are the values that management shows for unset attributes, where setting them would mean something else.
+// implicit has the values that management shows for some attributes that are not set. Setting such a value explicitly would
+// have a different meaning, so settings leaves it out.
 var implicit = map[string]any{"priority": int32(-1), "linkCapacity": int32(config.DefaultLinkCapacity), "sessionBytes": int32(4 << 20), "linkBytes": int32(1 << 20)}
 
-// settings returns the attributes in a row that a file would give.
+// settings converts a row of a query to the attributes that a configuration file would have. It leaves out attributes that
+// cannot be set, generated names and implicit values.
 func settings(e *schema.Entity, names []string, row []any) map[string]any {
 	given, fixed := map[string]any{}, ""
 	if i := slices.Index(names, "fixedLimits"); i >= 0 && i < len(row) {
@@ -76,8 +79,9 @@ func settings(e *schema.Entity, names []string, row []any) map[string]any {
 	return given
 }
 
-// uncompared names the passwords, which a router does not disclose, and copies them from cfg to running
-// so that they do not count as changes. That of a key gets only a note, since it is known to decrypt the key.
+// uncompared returns a line for each password that cannot be compared, because routers do not disclose passwords. It copies
+// the passwords from cfg to running, so that they do not count as changes. The password of a private key gets only a note
+// instead of a line, because it is already known to decrypt the key.
 func uncompared(running, cfg *config.Config, notes io.Writer) (lines []command.PlanLine) {
 	inCommon(running.Connectors, cfg.Connectors, (*config.Connector).Key, func(old, now *config.Connector) {
 		if old.SASLPassword = now.SASLPassword; now.SASLPassword != "" || old.SASLUsername != "" {

@@ -126,8 +126,8 @@ func addContext(c *cli.Context, name string) error {
 	return err
 }
 
-// keepable returns the value of an option as it is written to the file. Names of files must hold
-// in any folder, and passwords are not written in clear text unless clear is set.
+// keepable returns the value of an option in the form that is saved in the contexts file. File names become absolute, so
+// that they work in any directory. A password in clear text is an error unless clear is set.
 func keepable(option, value string, clear bool) (string, error) {
 	switch option {
 	case "cacert", "cert", "key", "token-file":
@@ -150,7 +150,7 @@ func keepable(option, value string, clear bool) (string, error) {
 	return value, nil
 }
 
-// lasting returns the name of a file as it holds in any folder.
+// lasting returns the absolute path of a file, or a usage error if path does not name a regular file.
 func lasting(option, path string) (string, error) {
 	if err := files.Regular(path); err != nil {
 		return "", command.Usagef("--%s: %w", option, err)

@@ -25,16 +25,16 @@ const (
 	lockName      = ".lock"
 	timeLayout    = "20060102T150405.000000000Z"
 
-	maxReports    = 5       // of one router
-	maxReportSize = 1 << 20 // some fatal errors list every goroutine
+	maxReports    = 5       // reports kept for each router
+	maxReportSize = 1 << 20 // bytes; some fatal errors list every goroutine
 	maxCause      = 200
 )
 
-// A Reporter is the crash output of this process.
+// A Reporter owns the file to which the Go runtime writes if this process crashes.
 type Reporter struct {
 	// Last is the latest crash of the router that has a report, or nil.
 	Last *measure.Crash
-	// Fresh says that no earlier start has found it.
+	// Fresh is true if this start has found a crash that no earlier start had found.
 	Fresh bool
 
 	dir  *os.Root
@@ -43,7 +43,8 @@ type Reporter struct {
 	file *os.File
 }
 
-// Start collects the reports of a router in dir, which it creates, and directs the crash output there.
+// Start creates dir if necessary, collects the reports of the router's earlier crashes there, and directs the crash output
+// of this process to a new file in it. The argument router identifies the router across restarts (StableName).
 func Start(dir, router string) (*Reporter, error) {
 	root, err := openPrivate(dir)
 	if err != nil {
@@ -58,7 +59,7 @@ func Start(dir, router string) (*Reporter, error) {
 	return r, nil
 }
 
-// openPrivate opens a directory that nobody else can change.
+// openPrivate creates and opens a directory. It fails if dir is a symbolic link or, on Unix, if other users may change it.
 func openPrivate(dir string) (*os.Root, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -86,7 +87,7 @@ func openPrivate(dir string) (*os.Root, error) {
 }
 
 func (r *Reporter) start() error {
-	unlock, err := r.lock() // another start must not see the new file before it is locked
+	unlock, err := r.lock() // another starting router must not see the new file before it is locked
 	if err != nil {
 		return err
 	}
@@ -111,7 +112,8 @@ func (r *Reporter) start() error {
 	return debug.SetCrashOutput(r.file, debug.CrashOptions{})
 }
 
-// lock waits for other starts. It does not lock the directory, which every user who may read that could do for ever.
+// lock serializes the routers that start with the same directory. It locks a private file instead of the directory, because
+// any user who may read the directory could keep that locked forever.
 func (r *Reporter) lock() (unlock func(), err error) {
 	f, err := r.dir.OpenFile(lockName, os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
@@ -121,9 +123,9 @@ func (r *Reporter) lock() (unlock func(), err error) {
 	return files.Lock(filepath.Join(r.dir.Name(), lockName))
 }
 
-// list returns the names of regular files, sorted.
+// list returns the sorted names of the regular files that have the given prefix and suffix.
 func (r *Reporter) list(prefix, suffix string) (names []string) {
-	entries, _ := fs.ReadDir(r.dir.FS(), ".") // creating the file reports what is wrong
+	entries, _ := fs.ReadDir(r.dir.FS(), ".") // if the directory is unusable, start fails when it creates its file
 	for _, e := range entries {
 		if e.Type().IsRegular() && strings.HasPrefix(e.Name(), prefix) && strings.HasSuffix(e.Name(), suffix) {
 			names = append(names, e.Name())
@@ -133,7 +135,8 @@ func (r *Reporter) list(prefix, suffix string) (names []string) {
 	return names
 }
 
-// collect deletes the file of a process that has ended without a crash, and makes a report of this router's others.
+// collect handles a ".running" file, provided that its process has ended. It deletes an empty file, because that process did
+// not crash. It renames any other file to a report, if the file belongs to this router.
 func (r *Reporter) collect(name string) {
 	f, err := r.dir.OpenFile(name, os.O_RDWR, 0)
 	if err != nil {
@@ -142,7 +145,7 @@ func (r *Reporter) collect(name string) {
 	info, err := f.Stat()
 	ended := err == nil && tryLock(f) == nil
 	if ended && info.Size() > maxReportSize && f.Truncate(maxReportSize) == nil {
-		_ = r.dir.Chtimes(name, time.Time{}, info.ModTime()) // which is the time of the crash
+		_ = r.dir.Chtimes(name, time.Time{}, info.ModTime()) // keep the modification time, which is the time of the crash
 	}
 	_ = f.Close()
 	switch {
@@ -154,7 +157,7 @@ func (r *Reporter) collect(name string) {
 	}
 }
 
-// read returns nil for a file that is no report.
+// read describes the crash in a report. It returns nil if the file is not a report or cannot be read.
 func (r *Reporter) read(name string) *measure.Crash {
 	found, err := time.Parse(timeLayout, strings.TrimSuffix(strings.TrimPrefix(name, r.key), reportSuffix))
 	if err != nil {
@@ -173,10 +176,11 @@ func (r *Reporter) read(name string) *measure.Crash {
 	return &measure.Crash{Time: info.ModTime(), Found: found, Cause: cause(string(head)), File: filepath.Join(r.dir.Name(), name)}
 }
 
-// cause returns the first line of a report as printable text. It may quote what a client has sent.
+// cause returns the first line of a report, shortened and with unprintable characters replaced, because a panic may quote
+// data that a client has sent.
 func cause(report string) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(report), "\n")
-	if strings.HasPrefix(line, "goroutine ") || line == "runtime stack:" { // the runtime has told only stderr why
+	if strings.HasPrefix(line, "goroutine ") || line == "runtime stack:" { // the runtime wrote the reason only to stderr
 		return "fatal error of the Go runtime, whose reason is in the standard error output"
 	}
 	return measure.Cut(strings.Map(func(c rune) rune {
@@ -196,7 +200,7 @@ func (r *Reporter) Stop() {
 	if r.file != nil {
 		_ = debug.SetCrashOutput(nil, debug.CrashOptions{})
 		_ = r.file.Close()
-		_ = r.dir.Remove(r.name) // otherwise the next start does
+		_ = r.dir.Remove(r.name) // if this fails, the next start removes the file
 	}
 	_ = r.dir.Close()
 }

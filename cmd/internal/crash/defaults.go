@@ -9,7 +9,8 @@ import (
 	"sluice/router/control/config"
 )
 
-// DefaultDir returns where the service or the user keeps reports, or "none".
+// DefaultDir returns the directory for crash reports within the state directory of the systemd service or of the user. It
+// returns "none" if neither is set and the user has no home directory.
 func DefaultDir() string {
 	if dir, _, _ := strings.Cut(os.Getenv("STATE_DIRECTORY"), ":"); dir != "" { // set by systemd
 		return filepath.Join(dir, "crashes")
@@ -18,7 +19,7 @@ func DefaultDir() string {
 		return filepath.Join(dir, "sluice", "crashes")
 	}
 	home, err := os.UserHomeDir()
-	if info, _ := os.Stat(home); err != nil || info == nil { // a service account's home is not for the router to create
+	if info, _ := os.Stat(home); err != nil || info == nil { // the router must not create a service account's home
 		return "none"
 	}
 	return filepath.Join(home, ".local", "state", "sluice", "crashes")
@@ -26,7 +27,9 @@ func DefaultDir() string {
 
 var generatedID = regexp.MustCompile(`^(Standalone|Interior|Edge)_[A-Z2-7]{15}$`)
 
-// StableName identifies a router across restarts. Its ID alone would not do: that may be the host's name, or new at each start.
+// StableName identifies a router across restarts, by its ID and the address of its first listener. The ID alone is not
+// enough: it may be the host name, which several routers can share, or be generated at each start, in which case it is left
+// out.
 func StableName(cfg *config.Config) string {
 	name := generatedID.ReplaceAllString(cfg.Router.ID, "")
 	if len(cfg.Listeners) > 0 {

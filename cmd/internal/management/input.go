@@ -11,7 +11,8 @@ import (
 	"sluice/router/control/files"
 )
 
-// readJSON returns the text of a JSON document, however it was saved, if it is within the limits.
+// readJSON reads a JSON document in any encoding that files.Decode supports, and returns it as UTF-8. It fails if the
+// document is too long, is nested too deeply, or has a duplicate name in an object.
 func readJSON(r io.Reader) ([]byte, error) {
 	var chunks [][]byte // unlike a growing buffer, they need no more memory than the limit
 	var depth files.JSONDepth
@@ -31,7 +32,7 @@ func readJSON(r io.Reader) ([]byte, error) {
 	}
 	text, err := files.Decode("", bytes.Join(chunks, nil))
 	if err != nil {
-		return nil, errors.Unwrap(err) // there is no path
+		return nil, errors.Unwrap(err) // remove the os.PathError, which has no path here
 	}
 	if err := files.CheckUTF8(text); err != nil {
 		return nil, err

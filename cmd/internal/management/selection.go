@@ -2,15 +2,16 @@ package management
 
 import "sluice/amqp/encoding"
 
-// A Selection has the router filter, sort and limit a list. Older routers and Qpid Dispatch ignore it, and send all
-// rows.
+// A Selection asks the router to filter, sort and limit the rows of a query. Older routers and Qpid Dispatch ignore it, and
+// send all rows.
 type Selection struct {
 	Where   []Condition // all must hold
-	OrderBy []string    // attributes; "-" before one makes it descend
-	Top     int         // rows; 0: all
+	OrderBy []string    // attribute names; the prefix "-" means descending order
+	Top     int         // the maximum number of rows; 0 means all
 }
 
-// A Condition holds if one of the attributes equals a value of In or, if that is nil, contains one of Contains in any case.
+// A Condition holds if one of the attributes equals a value in In. If In is nil, it holds if one of the attributes contains
+// a string in Contains, ignoring case. Not negates the condition.
 type Condition struct {
 	Attributes []string
 	In         []string
@@ -41,7 +42,8 @@ func (s *Selection) addTo(body map[string]any) {
 	}
 }
 
-// report notes in the first page what the router has made of the selection.
+// report copies the results of the selection from the body of a reply to the first page: the totals, whether the router has
+// applied the selection, and how many rows the limit has left out.
 func (s *Selection) report(p *Page, body map[string]any) {
 	p.Totals = body["totals"]
 	matched, ok := encoding.Integer(body["matched"])

@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// YAML converts JSON to block-style YAML, in the same order, that YAML 1.1 and 1.2 both read as the same values.
-// goccy/go-yaml's converter writes control characters raw, and leaves texts such as 1e3 unquoted.
+// YAML converts JSON to block-style YAML and keeps the order of keys. YAML 1.1 and 1.2 read the result as the same values.
+// The converter of goccy/go-yaml is not used, because it writes control characters unescaped, and leaves strings such as 1e3
+// unquoted.
 func YAML(data []byte) ([]byte, error) {
 	w := yamlWriter{in: json.NewDecoder(bytes.NewReader(data))}
 	w.in.UseNumber()

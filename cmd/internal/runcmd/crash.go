@@ -8,8 +8,9 @@ import (
 	"sluice/router/control/measure"
 )
 
-// startCrashReports logs the previous process's crash, and prepares for one of this process. The router runs
-// without reports if the directory is unusable; the Reporter is nil then.
+// startCrashReports directs the crash output of this process to dir, and logs a crash that no earlier start has found. It
+// also returns the router's latest recorded crash, or nil. If dir is "none" or unusable, the router runs without crash
+// reports, and both results are nil.
 func startCrashReports(dir string, cfg *config.Config, log *zerolog.Logger) (*crash.Reporter, *measure.Crash) {
 	failure := log.Warn
 	if dir == "" {

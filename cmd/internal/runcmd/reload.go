@@ -24,12 +24,13 @@ type reloader struct {
 	router    Process
 	manager   serviceManager
 
-	mu      sync.Mutex // held for a whole reload
+	mu      sync.Mutex // guards current; held for a whole reload
 	current *config.Config
 }
 
-// reload logs what it returns, but without fileAccess no text that may quote a file, since management shows the log.
-// With an error, the old configuration stays.
+// reload reads the files again, applies them, and logs the result. Unless fileAccess is set, the log omits text that may
+// quote a file, because management clients can read the log. After an error, the old configuration stays in use, except for
+// the items in done.Differs.
 func (r *reloader) reload(fileAccess bool) (done router.Reloaded, warnings config.Problems, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -68,7 +69,7 @@ func visibleTexts(failures []string, visible func(error) error) (texts []string)
 
 func (r *reloader) read() (*config.Config, error) {
 	for _, name := range r.names {
-		// A pipe that a shell has made has been read already: nothing would come.
+		// A pipe, such as one from a shell's process substitution, was read to its end at startup and cannot be read again.
 		if err := files.Regular(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}

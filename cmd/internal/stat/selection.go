@@ -11,17 +11,19 @@ import (
 	"sluice/router/control/schema"
 )
 
-// maxConditions is how many conditions come from a pattern. Routers accept eight.
+// maxConditions is the maximum number of conditions that are derived from a filter pattern. Routers accept eight in a query.
 const maxConditions = 6
 
-// runnersUp is how many rows a watch reads beyond those that it shows, so that one that rises into them has a rate at once.
+// runnersUp is how many rows --watch reads beyond the rows that it shows. A row that rises into the visible ones then has an
+// earlier sample, so its rates can be shown at once.
 const runnersUp = 500
 
-// hiddenKey is part of the keys of subscriptions, whose address is encoded and must be matched here.
+// hiddenKey occurs in the keys of subscriptions. The address in such a key is encoded, so routers cannot match it against a
+// pattern. The command requests all these rows and filters them itself.
 const hiddenKey = "M0_" + address.Protocol
 
-// selection returns what routers can filter, sort and limit of a view. It selects at least the rows that are shown:
-// they are filtered and sorted here again, also for the routers that ignore it.
+// selection returns the filtering, sorting and limit that routers can apply to a view. It selects at least the rows that
+// will be shown. The command filters and sorts the rows again, which also covers routers that ignore the selection.
 func (l *Look) selection(v *View) (s management.Selection) {
 	exact := true
 	if l.Filter != "" {
@@ -39,10 +41,11 @@ func (l *Look) selection(v *View) (s management.Selection) {
 	return s
 }
 
-// dropsRows reports whether rows are left out by rules that routers do not know.
+// dropsRows reports whether the view leaves out rows by rules that routers cannot apply.
 func (v *View) dropsRows() bool { return v.keep != nil || v.causes || v.latest }
 
-// selectable reports whether a router has an attribute, and compares its values as they are compared here.
+// selectable reports whether routers can filter and sort by an attribute: it is in the schema, and they compare its values
+// as this command does.
 func (v *View) selectable(name string) bool {
 	e := schema.ByName(v.typ)
 	if e == nil {
@@ -52,7 +55,8 @@ func (v *View) selectable(name string) bool {
 	return a != nil && a.Name == name && a.Type != schema.Map && a.Type != schema.Properties
 }
 
-// conditions translates a filter. Exact says that they select no other rows.
+// conditions translates a filter pattern into conditions for routers. If exact is true, they select only the rows that match
+// the pattern. Otherwise they may select more.
 func (v *View) conditions(pattern string) (where []management.Condition, exact bool) {
 	if len(v.names) == 0 || v.exact != nil && v.exact(pattern) != "" {
 		return nil, false
@@ -79,8 +83,8 @@ func (v *View) conditions(pattern string) (where []management.Condition, exact b
 	return where, !v.topics && !strings.ContainsAny(pattern, "*?") && !keyed && !slices.Contains(v.names, "linkName")
 }
 
-// orderBy translates the order of rows; nil if its first column is computed here. A computed column that only
-// breaks ties is replaced by the attribute that it comes from.
+// orderBy translates the sort columns into attribute names for routers. It returns nil if the command computes the first
+// sort column itself. A computed column that only breaks ties is replaced by the attribute that it comes from.
 func (l *Look) orderBy(v *View) (names []string) {
 	for i, title := range l.sortTitles(v) {
 		c, _ := v.column(title)
@@ -104,8 +108,9 @@ func (c *Column) plainValue() bool {
 	return c.direct && len(c.needs) == 1 && !c.hidesZero && c.display == nil
 }
 
-// askBusyFirst is for a limited selection of a view that hides and counts its idle rows. The limit applies to those
-// that are never idle; the others are all read.
+// askBusyFirst runs a query with a limit for a view that hides its idle rows but counts them. The first request applies the
+// limit to the rows that match v.neverIdle. A second request reads all other rows, unless the router has ignored the
+// selection and so has sent them already.
 func (v *View) askBusyFirst(ctx context.Context, c management.Caller, q management.Query) iter.Seq2[*management.Page, error] {
 	rest, mayIdle := q, v.neverIdle
 	mayIdle.Not = true

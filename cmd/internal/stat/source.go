@@ -2,7 +2,7 @@ package stat
 
 import "sluice/cmd/internal/management"
 
-// source is one router while it is read.
+// A source iterates over the pages of one router's answer.
 type source struct {
 	Router
 	next  func() (*management.Page, error, bool)
@@ -18,8 +18,8 @@ type fetched struct {
 	err  error
 }
 
-// readAhead asks for the second page while earlier routers are printed. With many routers the first page is short,
-// and one round trip after another would add up.
+// readAhead requests the second page in the background, while the rows of earlier routers are printed. With many routers the
+// first page is short, and sequential round trips for the second pages would add up.
 func (s *source) readAhead() {
 	if s.ahead != nil || s.err != nil {
 		return

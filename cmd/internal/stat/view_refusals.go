@@ -25,7 +25,8 @@ var refusals = &View{
 	unknown: "this router keeps no record of refusals; use \"sluice stat log refused\"",
 }
 
-// orOthers marks the attributes by which a sum does not tell refusals apart.
+// orOthers returns a display function for an attribute. It shows "(others)" if the attribute is empty in a row that sums up
+// refusals, because that row does not distinguish them by this attribute.
 func orOthers(attribute string) func(*Record) any {
 	return func(r *Record) any {
 		if r.text(attribute) == "" && r.yes("others") {

@@ -38,7 +38,7 @@ var traffic = &View{
 	},
 }
 
-// outcomeSummary lists the parts of the balance that are not zero, and then the failures of receivers.
+// outcomeSummary lists the counts that are not zero: the outcomes, the messages under way, and the failed delivery attempts.
 func outcomeSummary(r *Record) any {
 	var parts []string
 	add := func(attribute, before, after string) {

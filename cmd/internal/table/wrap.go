@@ -23,7 +23,8 @@ func Wrap(s string, width int) (lines []string) {
 	return append(lines, s)
 }
 
-// overflow returns the index of the first character that does not fit, but never 0 for a text that has one.
+// overflow returns the byte index of the first character that does not fit in width cells, or len(s) if all fit. A character
+// at index 0 counts as fitting, so that callers make progress.
 func overflow(s string, width int) int {
 	for c, at := range visible(s) {
 		if width -= cells(c); width < 0 && at > 0 {
@@ -33,7 +34,8 @@ func overflow(s string, width int) int {
 	return len(s)
 }
 
-// elide shortens a name by its middle: names of pods, hosts and files differ at their ends.
+// elide shortens a name to width cells by removing its middle, because the names of pods, hosts and files often differ at
+// their ends.
 func elide(s string, width int) string {
 	excess := Width(s) - width
 	if excess <= 0 || width < 4 || strings.HasPrefix(s, red) {

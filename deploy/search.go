@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	maxQuery   = 200 // bytes, of which the rest is ignored: the console searches without a login
+	maxQuery   = 200 // bytes; the rest of a query is ignored, because the console searches without a login
 	maxTerms   = 8
 	maxResults = 10
 	maxExcerpt = 40 // words
 )
 
-// synonyms leads from the stems of other products' words to those of this guide.
+// synonyms maps the stems of words that other products use to the words that this guide uses.
 var synonyms = map[string]string{
 	"ack": "outcome", "nack": "outcome", "nak": "outcome", "confirm": "outcome", "qos": "credit", "prefetch": "credit",
 	"acl": "permission", "rbac": "permission", "account": "tenant", "ssl": "tls", "mtl": "mutual tls", "jwt": "oauth", "oidc": "oauth",
@@ -30,7 +30,7 @@ var synonyms = map[string]string{
 	"ui": "console", "docker": "container image", "k8s": "kubernetes", "backup": "back up",
 }
 
-// phrases does the same for terms of several words, which it replaces.
+// phrases replaces other products' terms of several words with this guide's terms.
 var phrases = strings.NewReplacer(" high availability", " failover", " queue group", " shared subscription", " routing key", " exchange",
 	" leaf node", " edge router", " message size", " large message", " time to live", " ttl", " exclusive consumer", " single active", " active consumer", " active receiver", " pub sub", " topic",
 	" active passive", " standby")
@@ -39,9 +39,9 @@ var stopWords = strings.Fields("a an and are can do does for how i in is my of o
 
 // A section is the text from one heading to the next.
 type section struct {
-	title, target        string   // of a link to it
+	title, target        string   // the text and the target of a link to the section
 	lines                []string // Markdown
-	chapter, head, words string   // normalized
+	chapter, head, words string   // the chapter's title, the heading and the text, after normalize
 	weight               float64
 }
 
@@ -80,7 +80,7 @@ func newSection(c Chapter, heading string) *section {
 		s.title += ": " + title
 		s.target += "#" + strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
 	}
-	if c.Part == "Reference" || c.Name == "upgrades" { // the rule comes before its special cases
+	if c.Part == "Reference" || c.Name == "upgrades" { // rank the chapters that explain a topic above these
 		s.weight = 0.6
 	}
 	return s
@@ -94,7 +94,7 @@ func normalize(text string) string {
 	return " " + strings.Join(words, " ") + " "
 }
 
-// A term is the substrings of normalized text that match one word of a query.
+// A term lists the substrings of normalized text that count as a match for one word of a query.
 type term []string
 
 func newTerm(word string) term {
@@ -104,7 +104,7 @@ func newTerm(word string) term {
 			break
 		}
 	}
-	t := term{word} // also within a name, such as idleTimeoutSeconds
+	t := term{word} // a long word also matches within a name, such as idleTimeoutSeconds
 	switch {
 	case len(word) < 3:
 		t[0] = " " + word + " "
@@ -124,8 +124,9 @@ func (t term) count(text string) (n float64) {
 	return n
 }
 
-// score is 0 unless the section has all terms. A heading counts most, and a short one more. Repetition in the text
-// counts less and less, relative to its length, as in BM25.
+// score rates how well the section matches a query. It is 0 unless the section has all terms. A match in the heading counts
+// most, especially if the heading is short. Repeated matches in the text count less and less, relative to the text's length,
+// as in BM25.
 func (s *section) score(terms []term, phrase string) (sum float64) {
 	for _, t := range terms {
 		n, head, chapter := t.count(s.words), min(t.count(s.head), 1), min(t.count(s.chapter), 1)
@@ -134,7 +135,7 @@ func (s *section) score(terms []term, phrase string) (sum float64) {
 		}
 		sum += n/(n+1+float64(len(s.words))/2000) + head*(1.5+3/math.Sqrt(float64(len(s.head)))) + chapter/5
 	}
-	if strings.Contains(s.head, phrase) || strings.Contains(s.words, phrase) { // as typed: "order" before "orders"
+	if strings.Contains(s.head, phrase) || strings.Contains(s.words, phrase) { // favour the exact phrase: "order" ranks above "orders"
 		sum += 2*float64(len(terms)) - 1.5
 	}
 	return sum * s.weight
@@ -142,7 +143,7 @@ func (s *section) score(terms []term, phrase string) (sum float64) {
 
 var sentenceEnds = strings.NewReplacer("\n\n", "\n", "\n|", "\n", "\n- ", "\n", ".\n", ".\n", ". ", ".\n", "\n", " ", " | ", " – ")
 
-// excerpt returns the first of the sentences, table rows or lines of code that have most terms.
+// excerpt returns the sentence, table row or line of code that matches the most terms. In a tie, it returns the first.
 func (s *section) excerpt(terms []term) string {
 	best, most := "", -1.0
 	for sentence := range strings.Lines(sentenceEnds.Replace(s.text())) {
@@ -162,7 +163,8 @@ func (s *section) excerpt(terms []term) string {
 	return best + strings.Repeat("`", strings.Count(best, "`")%2)
 }
 
-// search never repeats the query, which would be read as Markdown.
+// search returns a Markdown list of the sections that match query best, or "" if none matches. The result does not quote the
+// query, because the query would be interpreted as Markdown.
 func search(query string) string {
 	phrase := phrases.Replace(normalize(query[:min(len(query), maxQuery)]))
 	var terms []term
@@ -194,7 +196,7 @@ func search(query string) string {
 	return b.String() + footer
 }
 
-// rank returns the sections that have a score, the best first.
+// rank returns the sections with a positive score, the best first.
 func rank(score func(*section) float64) (found []*section) {
 	scores := map[*section]float64{}
 	for _, s := range sections() {

@@ -11,7 +11,7 @@ import (
 
 const chartDir = "deploy/kubernetes/sluice"
 
-// imageTag is the version without its plus, which a tag may not have.
+// imageTag returns the version with "+" replaced by "-", because an image tag may not contain "+".
 func (r *release) imageTag() string { return strings.ReplaceAll(r.version, "+", "-") }
 
 // chartFiles returns the Helm chart, with the version and image tag of this release.
@@ -35,7 +35,7 @@ func (r *release) chartFiles(to string) ([]entry, error) {
 	return list, err
 }
 
-// chart writes what "helm package" would, reproducibly.
+// chart writes the chart archive, as "helm package" would, but reproducibly.
 func (r *release) chart() error {
 	list, err := r.chartFiles("sluice")
 	if err != nil {

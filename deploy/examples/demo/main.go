@@ -122,7 +122,7 @@ func (d *demo) play(ctx context.Context) error {
 	return nil
 }
 
-// finish stops a producer, and compares what it has sent with what the workers have received.
+// finish stops a producer, and compares the number of messages sent with the number that the workers have received.
 func (d *demo) finish(ctx context.Context, t *traffic) error {
 	t.stopping.Store(true)
 	if err := waitUntil(ctx, t.finished.Load); err != nil {

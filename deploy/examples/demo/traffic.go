@@ -124,7 +124,8 @@ func (t *traffic) work(ctx context.Context, url string) error {
 	}
 }
 
-// workAndReconnect survives a closed connection, which is the console's remedy for a stalled worker.
+// workAndReconnect is work, but reconnects when its connection is closed. The console suggests closing the connection of a
+// stalled worker.
 func (t *traffic) workAndReconnect(ctx context.Context, url string) error {
 	for {
 		err := t.work(ctx, url)

@@ -116,8 +116,8 @@ func (s nameSet) addObject(name string, object types.Object) {
 	}
 }
 
-// addMembers adds the exported fields and methods of t. Those that come from an alias or an embedded field count too,
-// unless that type is public and so lists them itself.
+// addMembers adds the exported fields and methods of t. It includes the members of an aliased or embedded type, unless that
+// type is public, in which case they are listed under its own name.
 func (s nameSet) addMembers(owner string, t types.Type, seen map[*types.TypeName]bool) {
 	t = types.Unalias(t)
 	if pointer, ok := t.(*types.Pointer); ok {

@@ -40,7 +40,7 @@ type clientConn struct {
 	clientOptions
 	conn net.Conn
 
-	mu        sync.Mutex // also guards the client that embeds it
+	mu        sync.Mutex // guards the fields below, and the state of the client that embeds this struct
 	changed   sync.Cond
 	out       []byte
 	lastWrite time.Time

@@ -20,7 +20,7 @@ const (
 	sessionWindow  = math.MaxInt32 // frames; only link credit limits the server
 	idleTimeout    = 30_000        // milliseconds; makes the server send heartbeats
 
-	// edgeTracking tells an edge router which addresses have receivers.
+	// edgeTracking is the address from which an edge router learns which addresses have receivers.
 	edgeTracking = "_$qd.edge_addr_tracking"
 )
 
@@ -249,8 +249,7 @@ func (c *amqpClient) read() error {
 	}
 }
 
-// skipHeartbeats drops buffered empty frames, so that ready implies that next
-// does not block.
+// skipHeartbeats drops buffered empty frames, so that p.next does not block if p.ready reports true.
 func (p *peer) skipHeartbeats() {
 	for p.to-p.from >= frames.HeaderSize && binary.BigEndian.Uint32(p.in[p.from:]) == frames.HeaderSize {
 		p.from += frames.HeaderSize

@@ -2,10 +2,12 @@ package main
 
 import "time"
 
-// One message to each of many quiet addresses costs a server more than forwarding it: the server sets the
-// address up, and later notices that it is quiet again. These rows count both, less what the idle server uses.
+// The "commands" workloads send one message to each of many quiet addresses. That costs a server more than the forwarding:
+// it sets up each address, and later notices that the address is quiet again. These workloads count both costs, and subtract
+// the CPU time of the idle server.
 
-// afterCommands is longer than a router remembers the credit of an address.
+// afterCommands is how long the CPU time is still counted after the last delivery. It is longer than a router remembers the
+// credit of an address.
 const afterCommands = 40 * time.Second
 
 // A cpuSample is the CPU time that a deployment has used until a moment.
@@ -19,7 +21,8 @@ func (t *traffic) sampleCPU() cpuSample {
 	return cpuSample{time.Now(), cpu}
 }
 
-// measureIdle waits for the servers to finish with the new receivers, and then measures for as long again.
+// measureIdle waits for length, so that the servers can finish setting up the new receivers. It then measures their idle CPU
+// use for the same time, and stores it in t.idleCores.
 func (t *traffic) measureIdle(length time.Duration) error {
 	sleep(t.ctx, length)
 	begin := t.sampleCPU()
@@ -29,7 +32,7 @@ func (t *traffic) measureIdle(length time.Duration) error {
 	return t.err()
 }
 
-// sendCommands is the only round of the workload.
+// sendCommands runs the single round of a "commands" workload, and records the CPU time used until its end.
 func (t *traffic) sendCommands(r *result) error {
 	o, err := t.round(0)
 	r.rounds, t.delivered = []Outcome{o}, t.sampleCPU()

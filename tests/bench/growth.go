@@ -66,7 +66,7 @@ func (b *bench) runGrowth(ctx context.Context, out io.Writer, o options, only *r
 	return nil
 }
 
-// set fills a cell of the row with a name, which it adds if necessary.
+// set fills a cell in the row with the given name. It adds the row if necessary.
 func (t *Table) set(name string, column int, value string) {
 	i := slices.IndexFunc(t.Cells, func(row []string) bool { return row[0] == name })
 	if i < 0 {
@@ -99,7 +99,7 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// connectionCount is size, within the limit on descriptors.
+// connectionCount is like size, but first limits full to the available file descriptors.
 func (g *growth) connectionCount(full, least int) int {
 	return g.size(min(full, descriptorLimit()-spareFDs), least)
 }
@@ -134,7 +134,7 @@ func (g *growth) deploy(top topology, count int) (d *deployment, nodes []node, e
 	return d, nodes, nil
 }
 
-// idleShare is the part of a core that the servers use without a load.
+// idleShare measures the fraction of a core that the servers use without load.
 func (g *growth) idleShare(d *deployment, full time.Duration) float64 {
 	before, _ := d.usage()
 	start := time.Now()
@@ -143,7 +143,8 @@ func (g *growth) idleShare(d *deployment, full time.Duration) float64 {
 	return (after - before).Seconds() / time.Since(start).Seconds()
 }
 
-// attachDevices attaches receivers to addresses of their own, and returns the last address of each connection.
+// attachDevices opens the given number of connections to addr, each with the given number of receiving links. Every link has
+// its own address. It returns the last address of each connection.
 func attachDevices(t *traffic, addr string, connections, links int) (last []string, err error) {
 	const batch = 500 // attaches that fit into the socket buffers
 	defer t.watchdog(2 * stepTimeout).Stop()
@@ -176,7 +177,7 @@ func reach(t *traffic, addresses []string) error {
 	return t.err()
 }
 
-// remoteAddresses measures what an address of another node costs, if nobody sends to it.
+// remoteAddresses measures the memory that a node needs for each unused address whose receiver is at another node.
 func (g *growth) remoteAddresses() error {
 	const connections = 10
 	links := g.size(100_000/connections, 1)

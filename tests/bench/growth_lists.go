@@ -27,7 +27,7 @@ func (g *growth) statTraffic() error {
 	return nil
 }
 
-// listCost is the router's median CPU time for one command, in milliseconds.
+// listCost returns the router's median CPU time for one "sluice stat traffic", in milliseconds.
 func (g *growth) listCost(addresses int) (float64, error) {
 	const connections = 10
 	d, _, err := g.deploy(single, 1)
@@ -54,7 +54,7 @@ func (g *growth) listCost(addresses int) (float64, error) {
 	return median(costs, func(d *time.Duration) float64 { return d.Seconds() * 1000 }), nil
 }
 
-// console measures the requests of an open console beside 1,000 messages a second.
+// console measures the CPU cost of an open console, and its effect on the latency of 1,000 messages a second.
 func (g *growth) console() error {
 	const links = 10
 	connections := g.connectionCount(10_000, 2)
@@ -97,7 +97,7 @@ func (g *growth) console() error {
 	return nil
 }
 
-// These follow router/control/web/console/page.
+// These constants mirror the console's code in router/control/web/console/page.
 const (
 	consoleInterval    = 2 * time.Second
 	consolePausePerRow = 200 * time.Microsecond
@@ -133,7 +133,8 @@ func dialConsole(ctx context.Context, addr string) (c *consoleClient, err error)
 	return c, nil
 }
 
-// watch makes the requests of one period: the lists once, and the problems throughout.
+// watch makes the console's requests for one period: it fetches all lists once, and then the problems at every
+// consoleInterval.
 func (c *consoleClient) watch(ctx context.Context, period time.Duration) error {
 	end := time.Now().Add(period)
 	_, err := c.refresh(ctx)
@@ -144,7 +145,7 @@ func (c *consoleClient) watch(ctx context.Context, period time.Duration) error {
 	return err
 }
 
-// refresh fetches all lists, and returns how long after its start the console would do that again.
+// refresh fetches all lists, and returns the interval at which the console would repeat that.
 func (c *consoleClient) refresh(ctx context.Context) (period time.Duration, err error) {
 	roles := func(attributes []any, in ...any) map[string]any {
 		return map[string]any{"where": []any{map[string]any{"attributes": attributes, "in": in}}}

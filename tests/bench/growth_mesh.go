@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// edges measures a service that every edge router serves and may call. The edge routers are played by this program.
+// edges measures the cost of a message to an address for which every edge router has a receiver and a sender. This program
+// simulates the edge routers.
 func (g *growth) edges() error {
 	var costs [2]float64
 	sizes := [2]int{g.size(100, 2), g.connectionCount(4000, 4)}
@@ -71,7 +72,7 @@ func (t *traffic) addWorker(addr, edgeID string) (client, error) {
 	return c, t.err()
 }
 
-// messageCost is the median CPU time of a message in µs, without what the idle servers use.
+// messageCost returns the median CPU time of a message in µs, after subtracting the CPU time of the idle servers.
 func (g *growth) messageCost(t *traffic) (float64, error) {
 	idle := g.idleShare(t.deployment, 2*time.Second)
 	rounds := make([]Outcome, g.repeats)
@@ -135,7 +136,7 @@ func (g *growth) converge(d *deployment, nodes []node) error {
 	if err := reach(t, addresses); err != nil {
 		return err
 	}
-	const quietBytes = 10_000 // a second and node
+	const quietBytes = 10_000 // bytes per second and node
 	g.pause(6 * time.Second)
 	for range 20 {
 		before := d.written()
@@ -146,8 +147,8 @@ func (g *growth) converge(d *deployment, nodes []node) error {
 	return t.err()
 }
 
-// churn measures the bytes that the servers write for devices that each connect to some node for a moment. That
-// includes the answers to the device.
+// churn measures the bytes that the servers write for short-lived devices, each of which connects to one node and attaches a
+// receiver. The figure includes the servers' replies to the devices.
 func (g *growth) churn(d *deployment, nodes []node) error {
 	const lifetime = 300 * time.Millisecond
 	written := func(during func()) (bytes, seconds float64) {

@@ -8,7 +8,7 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 )
 
-// tlsConnections measures what an idle TLS connection keeps after a message that has filled its record buffers.
+// tlsConnections measures the memory that an idle TLS connection keeps after a message has filled its record buffers.
 func (g *growth) tlsConnections() error {
 	const address, size = "uploads", 120_000
 	n := g.connectionCount(4000, 2)

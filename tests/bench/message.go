@@ -20,7 +20,7 @@ const (
 	messageTenant = "north"
 )
 
-// A message is what a workload sends, independent of the protocol.
+// A message describes a message of a workload, independent of the protocol.
 type message struct {
 	to, replyTo string
 	size        int // of the body; 0 picks one of bodySizes
@@ -30,8 +30,8 @@ type message struct {
 // A stamp ends every body, where a receiver finds it without parsing.
 type stamp struct {
 	sequence uint64 // 0 marks a probe
-	sent     int64  // see tally.now
-	address  int    // index
+	sent     int64  // the time of sending, from tally.now
+	address  int    // index of the target address
 }
 
 var padding [maxBodySize]byte

@@ -104,7 +104,7 @@ func (s *server) supports(w workload) bool {
 		return s.kind == sluiceServer && s.name != baselineName // a release may not have the setting
 	}
 	if w.topology == linkRoute {
-		return s.kind == sluiceServer || s.name == qpidDispatch // skupper-router has none
+		return s.kind == sluiceServer || s.name == qpidDispatch // skupper-router has no link routes
 	}
 	// On a broker, every address would be a queue.
 	switch s.kind {
@@ -126,7 +126,7 @@ type deployment struct {
 	server
 	dir             string
 	topics          bool   // its configuration has a topic section, which only sluice knows
-	workQueue       bool   // likewise, a section for work queues
+	workQueue       bool   // its configuration has a work queue section, which only sluice knows
 	gomaxprocs      int    // 0 to inherit it
 	ingress, egress string // where senders and receivers connect
 	tls             *tls.Config
@@ -199,7 +199,7 @@ func (d *deployment) startNodes(ctx context.Context, parent string, top topology
 	if err := d.startNode(ctx, n, d.args[:min(len(d.args), 1)]); err != nil || top != linkRoute {
 		return err
 	}
-	d.pids = d.pids[1:] // without the broker
+	d.pids = d.pids[1:] // do not measure the node that stands in for the broker
 	return d.awaitLinkRoute(ctx)
 }
 

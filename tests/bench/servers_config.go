@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// A node describes one server process. Whatever it omits keeps the server's default.
+// A node describes one server process. Settings that it does not cover keep the server's defaults.
 type node struct {
 	topology  topology
 	topics    bool
@@ -33,7 +33,7 @@ func (n *node) addr() string     { return loopback(n.port) }
 func (n *node) certFile() string { return filepath.Join(n.dir, "cert.pem") }
 func (n *node) keyFile() string  { return filepath.Join(n.dir, "key.pem") }
 
-// routerConfig serves sluice, Qpid Dispatch and skupper-router alike.
+// routerConfig returns the node's configuration in the syntax that sluice, Qpid Dispatch and skupper-router share.
 func (n *node) routerConfig() string {
 	entity := func(kind string, attributes ...string) string {
 		return kind + " {\n  " + strings.Join(attributes, "\n  ") + "\n}\n"

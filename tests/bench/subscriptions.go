@@ -25,7 +25,8 @@ func (d *deployment) topic(word any) string {
 	return fmt.Sprintf("topic.bench%s.%v", filepath.Base(d.dir), word)
 }
 
-// subscribeToTopics replaces the targets, and the sources of each receiver.
+// subscribeToTopics replaces the senders' targets with topics, and the sources of each receiver with a wildcard pattern that
+// matches those topics.
 func (t *traffic) subscribeToTopics(sources [][]string) {
 	d := t.deployment
 	for i := range t.targets {
@@ -43,8 +44,8 @@ func (t *traffic) subscribeToTopics(sources [][]string) {
 	}
 }
 
-// connectUnmatched attaches the receivers that must get nothing. Their patterns share a prefix or a
-// wildcard with the topics, so that an index has to follow them.
+// connectUnmatched attaches the receivers that must get no messages. Their patterns share a prefix or a wildcard with the
+// topics, so that a server's subscription index cannot rule them out at the first word.
 func (t *traffic) connectUnmatched() error {
 	for first := 0; first < t.unmatched; first += unmatchedPerConnection {
 		o := clientOptions{readBuffer: readSize, onMessage: func(client, []byte, string) { t.fail(errors.New("a message for a subscription that does not match")) }}

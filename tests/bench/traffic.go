@@ -26,10 +26,10 @@ type traffic struct {
 	targets   []string
 	producers []*producer
 	probed    sync.Map     // paths that have delivered a probe
-	unprobed  atomic.Int64 // paths that have not
+	unprobed  atomic.Int64 // the number of paths that have not delivered a probe yet
 
-	idleCores float64   // see measureIdle
-	delivered cpuSample // after the last command
+	idleCores float64   // the cores that the idle servers use, set by measureIdle
+	delivered cpuSample // taken when the last message of a "commands" workload has arrived
 
 	running atomic.Bool
 	sent    atomic.Int64 // also the last sequence number
@@ -60,7 +60,8 @@ func (t *traffic) err() error {
 	return nil
 }
 
-// watchdog unblocks all clients unless it is stopped in time.
+// watchdog returns a timer that fails the traffic and closes its connections after timeout, which unblocks all clients. The
+// caller stops the timer when its step is done.
 func (t *traffic) watchdog(timeout time.Duration) *time.Timer {
 	return time.AfterFunc(timeout, func() {
 		t.fail(fmt.Errorf("timed out after %v", timeout))
@@ -148,7 +149,7 @@ func (t *traffic) connectSender(i int) (err error) {
 	p.client, err = t.dial(t.deployment.ingress, clientOptions{
 		readBuffer: smallRead,
 		onMessage: func(_ client, payload []byte, _ string) {
-			// The next request is counted first, or the round would look complete.
+			// Send the next request before recording the reply, or the round would briefly look complete.
 			reply := t.stampOf(payload)
 			if reply.sequence != 0 && t.running.Load() {
 				t.sendNext(p)

@@ -6,8 +6,8 @@ import (
 	"sluice/tests/harness"
 )
 
-// minRoundTrips is the least length of a round on a wide-area link. It keeps the
-// wait for the last outcome small beside the round.
+// minRoundTrips is the minimum length of a round on a wide-area link, in round-trip times. It keeps the wait for the last
+// outcome short compared with the round.
 const minRoundTrips = 30
 
 // A wan describes a simulated wide-area link. It delays AMQP credit and

@@ -24,16 +24,16 @@ const (
 	commands                    // each address gets one message (commands.go)
 )
 
-// A workload imitates an application. Unlike a Work, it runs for a fixed time,
-// so that fast and slow servers can share a row.
+// A workload imitates an application. Unlike a Work (load.go), which sends a fixed number of messages, it runs for a fixed
+// time, so that fast and slow servers can be compared in one row.
 type workload struct {
 	name               string
 	pattern            pattern
 	topology           topology
 	senders, receivers int     // connections
 	addresses          int     // with more than one, senders use anonymous links
-	pairs              bool    // … unless each has an address of its own
-	workQueue          bool    // the addresses have that setting
+	pairs              bool    // each sender has its own address, and needs no anonymous link
+	workQueue          bool    // the addresses are work queues
 	procs              int     // GOMAXPROCS of the servers, if it differs from that of the run
 	size               int     // body bytes; 0 for a mix of 64 to 1,024
 	batch              int     // messages per write
@@ -79,7 +79,7 @@ func workloads(divide int) []workload {
 		{name: "1,000 idle TLS connections", pattern: idle, topology: singleTLS, receivers: 1000},
 		{name: "20,000 idle addresses", pattern: idle, receivers: 100, addresses: 20_000},
 	}
-	// Several stay several, which preserves the shape of the workload.
+	// A count of two or more stays at least two, which preserves the shape of the workload.
 	shrink := func(n int) int { return max(n/divide, min(n, 2), 1) }
 	for i := range all {
 		w := &all[i]
@@ -101,7 +101,8 @@ func (w *workload) copies() int64 {
 	return int64(max(w.shares, 1))
 }
 
-// measuresLatency is false at saturation, where latency reflects only buffer sizes.
+// measuresLatency reports whether the workload's latency is meaningful. At saturation it is not, because it reflects only
+// buffer sizes.
 func (w *workload) measuresLatency() bool { return w.rate > 0 || w.pattern == requestReply }
 
 // A result holds the rounds of one workload on one server; none if the server

@@ -6,5 +6,6 @@
 // SLUICE_COMPAT=newest checks only the newest release.
 //
 // TestDeployments compares behaviour instead of names. SLUICE_OLD_BIN gives it a binary in place of the releases.
-// TestAccessMatrix tries every way to an address and to management, and what is allowed also with the newest release.
+// TestAccessMatrix checks access control on the paths that lead to an address or to management. It also checks that the
+// newest release allows whatever the working tree allows.
 package compat

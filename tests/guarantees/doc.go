@@ -5,9 +5,9 @@
 //
 //	go test ./tests/guarantees -run 'TestMatrix/Poll/edge-down/small/unsettled/100ms'
 //
-// Every run ends with a ledger check: each message was delivered once, or its sender was
-// told, or it is counted as dropped exactly once. The clients also fail a run in which a
-// router lowers their credit limit or exceeds the credit that they granted.
+// Every run ends by accounting for each message: it was delivered once, or its sender was notified of the failure, or it is
+// counted as dropped exactly once. The clients also fail a run in which a router lowers their credit limit or exceeds the
+// credit that they granted.
 //
 // TestRules checks that a mesh behaves like one router: each rule for waiting messages holds wherever the clients are,
 // and whatever the messages wait for. Its cells are named Rule/placement/kind/sender/settlement/wait. It runs a sample
@@ -15,15 +15,15 @@
 //
 //	go run ./tests/replay ./tests/guarantees -run 'TestRules/TTL/////broker-away'
 //
-// A new reason for messages to wait belongs in places (rules_places_test.go).
+// When you add a reason for messages to wait, add it to the variable places (rules_places_test.go).
 //
 // TestRandom runs seeded sequences of the matrix's events, on each path and at many sites; -seeds sets how many.
 //
-// TestMixed combines all features. Each seed draws a plan (mixed_features_test.go): a topology,
-// kinds of addresses, messages, slow clients, faults and the age of the routers. A phase without faults ends the run.
-// Every message is then checked (mixed_checks_test.go), and the routers must be as they were at
-// the start (mixed_census_test.go). With -v, the test counts the messages that each exception has
-// excused (mixed_exceptions_test.go). To run 200 seeds with two features, and to replay one:
+// TestMixed combines all features. Each seed generates a random plan (mixed_features_test.go): a topology, kinds of
+// addresses, messages, slow clients, faults and the age of the routers. A phase without faults ends the run. Every message
+// is then checked (mixed_checks_test.go), and the routers must be as they were at the start (mixed_census_test.go). With -v,
+// the test counts the messages that each known exception has exempted from the checks (mixed_exceptions_test.go). To run 200
+// seeds with two features, and to replay one seed:
 //
 //	go run ./tests/replay ./tests/guarantees -v -run 'TestMixed$' -mixed.seeds=200 -mixed.with=files,memory-limit
 //	go run ./tests/replay ./tests/guarantees -run 'TestMixed$' -mixed.first=17 -mixed.seeds=1
@@ -31,6 +31,6 @@
 // Cells in knownFailures are skipped with their reason, and so are the checks in
 // deferredChecks; -known runs them too.
 //
-// A new kind of address belongs in mixed_plan_test.go, a new feature in plan.features and stir, and a short
-// scenario with clients of its own in mixed_probes_test.go.
+// Add a new kind of address to mixed_plan_test.go, a new feature to plan.features and its random events to mixed.stir, and a
+// short scenario with its own clients to mixed_probes_test.go.
 package guarantees

@@ -18,7 +18,9 @@ import (
 type ClientSite struct {
 	*Binary
 	Port int
-	// Home is the working directory of billing, with its files in sluice-mesh. Password has only what "sluice mesh ca" exports.
+	// Home is the working directory of the client billing, whose files are in the subdirectory sluice-mesh. Password is the
+	// working directory of a client that logs in with a password. Its sluice-mesh has only the files that "sluice mesh ca"
+	// exports.
 	Home, Password string
 }
 
@@ -62,7 +64,8 @@ func StartClientSite(t testing.TB) *ClientSite {
 	return s
 }
 
-// Example returns the code in a language from the guide's section on client certificates, directed at a host of the site.
+// Example returns the code block in the given language from the guide's section on client certificates. It replaces the
+// example's server with host and the site's port.
 func (s *ClientSite) Example(language, host string) string {
 	s.t.Helper()
 	page, err := os.ReadFile(filepath.Join(Root(), "deploy/guide/clients.md"))

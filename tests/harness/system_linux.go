@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// NeedLinux skips a test on other systems, and says what it needs Linux for.
+// NeedLinux does nothing on Linux. On other systems it skips the test, and its second argument names the missing feature.
 func NeedLinux(testing.TB, string) {}
 
 // Pause freezes the process until Resume.

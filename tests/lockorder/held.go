@@ -2,18 +2,19 @@ package lockorder
 
 import "sync"
 
-// A mutexType is a nil pointer to a Mutex or an RWMutex.
+// A mutexType identifies an instantiation of Mutex or RWMutex. Its value is a nil pointer of that type.
 type mutexType interface{ class() *class }
 
-// A hold says that a goroutine has a lock of a class, or waits for it.
+// A hold records that a goroutine holds, or is waiting for, a lock of a class.
 type hold struct {
 	goroutine uintptr
 	class     *class
 	next      *hold
 }
 
-// A bucket has the holds of the goroutines that hash to it. The race detector sees neither its mutex
-// nor, through go:norace, its lists. They are linked because the runtime reports the use of maps and append.
+// A bucket has the holds of the goroutines that hash to it, guarded by mu. The race detector sees neither mu (hideSync) nor
+// the lists (go:norace). The holds are in linked lists, because the runtime reports map accesses and append to the race
+// detector even in a go:norace function.
 type bucket struct {
 	mu         sync.Mutex
 	held, free *hold

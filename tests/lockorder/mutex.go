@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// A Mutex is a sync.Mutex that is a field of Owner. The type identifies its place in the order, so
-// it is no larger and needs no initialization.
+// A Mutex is a sync.Mutex that is a field of Owner. The type parameter identifies the lock's position in the order, so a
+// Mutex is no larger than a sync.Mutex and needs no initialization.
 type Mutex[Owner any] struct{ mu sync.Mutex }
 
 func (*Mutex[Owner]) class() *class {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// A class is one mutex field, in all values of its struct.
+// A class stands for one mutex field of a struct type, across all values of that type.
 type class struct {
 	name  string // package.Type.field
 	field string
@@ -19,7 +19,8 @@ var order string
 // classes are indexed by package.Type, and are read-only after initialization.
 var classes = parse(order)
 
-// parse reads lines that name a lock and then those that may be taken under it.
+// parse reads order.txt. Each line has the name of a lock, a colon, and the names of the locks that may be taken while it is
+// held.
 func parse(text string) map[string][]*class {
 	byOwner := map[string][]*class{}
 	for line := range strings.Lines(text) {

@@ -37,7 +37,7 @@ const (
 	expired = "allowExpiredCrl"
 )
 
-// Cases are all chains.
+// Cases lists the chains to test, each with the expected decision.
 var Cases = []Case{
 	{"valid", "", func(*chain) {}},
 	{"no crlFile", "", func(c *chain) { c.crls = nil }},

@@ -99,7 +99,7 @@ func (c *chain) addCRL(ca *cert) *crl {
 // Files is a generated chain.
 type Files struct {
 	Verifier tlsprofile.Spec
-	Peer     string // PEM file with what the peer sends
+	Peer     string // PEM file with the certificates that the peer sends
 	peer     tls.Certificate
 }
 
@@ -150,7 +150,8 @@ func encode[T interface{ der() []byte }](items []T) (ders [][]byte) {
 	return ders
 }
 
-// Handshake returns the error with which a listener, or else a connector, refuses the peer.
+// Handshake runs a TLS handshake with the peer, and returns the router's error, or nil if the router accepts the chain. The
+// router is the server if listener is true, and the client otherwise.
 func (f Files) Handshake(listener bool) error {
 	return f.handshake(must(tlsprofile.New(f.Verifier, zerolog.Nop())), listener)
 }

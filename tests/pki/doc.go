@@ -1,3 +1,3 @@
-// Package pki generates certificate chains and CRLs, each with the decision that it calls for. Its
-// own test needs only Go; tests/identity compares the decisions with OpenSSL's.
+// Package pki generates certificate chains and CRLs, and states for each case whether a router must accept it. Its own test
+// needs only Go; tests/identity compares these decisions with OpenSSL's.
 package pki

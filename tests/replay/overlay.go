@@ -42,7 +42,8 @@ type tree struct {
 	root string
 }
 
-// edit replaces every match of a pattern in the files that match a glob. There must be one.
+// edit replaces every match of a pattern in the files that match a glob, except test files. It records an error if there is
+// no match.
 func (t tree) edit(glob, pattern, with string) {
 	re, found := regexp.MustCompile("(?m)"+pattern), false
 	paths, _ := filepath.Glob(filepath.Join(t.root, glob))
@@ -68,7 +69,7 @@ func (t tree) first(file, function, statement string) {
 
 func (t tree) add(dir, text string) { t.files[filepath.Join(t.root, dir, "seeded.go")] = text }
 
-// link declares a function that is in the runtime.
+// link adds a file to the package in dir that declares a function of the runtime with go:linkname.
 func (t tree) link(dir, name, signature string) {
 	t.add(dir, "package "+filepath.Base(dir)+"\nimport _ \"unsafe\"\n//go:noescape\n//go:linkname "+name+" runtime."+name+"\nfunc "+name+signature+"\n")
 }

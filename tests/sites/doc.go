@@ -1,3 +1,3 @@
-// Package sites tests what clients and the sites of a "sluice mesh" may do to each other, with real
-// routers on an in-memory network and in fake time.
+// Package sites tests the permissions of clients and sites in a "sluice mesh", with real routers on an in-memory network and
+// in fake time.
 package sites

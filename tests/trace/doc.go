@@ -1,2 +1,2 @@
-// Package trace compares what GET-TRACE predicts with what real messages do, on routers in fake time.
+// Package trace compares the predictions of GET-TRACE with the paths of real messages, on routers in fake time.
 package trace

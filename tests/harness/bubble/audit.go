@@ -13,10 +13,11 @@ import (
 	"sluice/router/forward"
 )
 
-// The audit checks that everything has come back. It reads the routers' private counters by name, so that the product
-// needs no accessors for them, and panics if a name is outdated.
+// The audit checks that the routers have leaked no credit, memory or other resources. It reads their unexported counters by
+// reflection, so that the product needs no accessors for them, and panics if a field name is outdated.
 
-// A phase is how far the routers have come to rest. What is zero in one phase is zero in the later ones too.
+// A phase is the state of the routers in which an audit runs. A counter that must be zero in one phase must also be zero in
+// the later phases.
 type phase int
 
 const (
@@ -24,7 +25,8 @@ const (
 	stopped              // the routers have ended
 )
 
-// counters lists by type the fields that are zero or empty from each phase on, and those that lead to more objects.
+// counters lists, for each type, the fields that must be zero or empty from each phase on. The fields in follow point to
+// further objects to audit.
 var counters = map[string]struct{ idle, stopped, follow string }{
 	"admission.Router": {stopped: "leftovers.orphans Quota.accounts Quota.groups Quota.items"},
 	"leftover.Ledger":  {idle: "users jobs.links jobs.sums"},
@@ -63,14 +65,16 @@ var counters = map[string]struct{ idle, stopped, follow string }{
 	"credit.Router":       {idle: "burst"},
 }
 
-// racing says that the race detector is on, which would object to reads without locks.
+// racing is true under the race detector, which would report the audit's reads without locks.
 var racing bool
 
-// creditTimeout is how long credit may take to return, if its router has forgotten it.
+// creditTimeout is how long Audit waits for the counters to reach zero. It allows for the return of credit that a router has
+// forgotten.
 const creditTimeout = 80 * time.Second
 
-// Audit checks the counters, if no message is under way. It lets time pass while any has yet to return to zero.
-// The end of a test calls it too, so only one that disconnects its own clients has to, before it does.
+// Audit checks that the counters of the idle phase are zero. It lets fake time pass until they are, and fails the test after
+// creditTimeout. It checks nothing if a message is under way, or under the race detector. It also runs at the end of the
+// test, so a test needs to call it only before disconnecting its own clients.
 func (m *Mesh) Audit() {
 	m.T.Helper()
 	deadline := time.Now().Add(creditTimeout)
@@ -98,7 +102,8 @@ func (m *Mesh) Audit() {
 	}
 }
 
-// rememberAddresses keeps them, and the other routers as this one sees them, for the audit after they have gone.
+// rememberAddresses keeps pointers to the router's addresses and to its credit state for each peer router, so that they can
+// still be audited after the router has removed them.
 func (r *Router) rememberAddresses() {
 	r.Inside().Shared.Table.All(func(a *forward.Address) { r.addresses[a] = true })
 	if x := r.Inside().Exchange; x != nil {
@@ -108,7 +113,7 @@ func (r *Router) rememberAddresses() {
 	}
 }
 
-// An audit is one look at one router.
+// An audit is the state of one pass over one router's objects.
 type audit struct {
 	phase   phase
 	subject string
@@ -116,7 +121,8 @@ type audit struct {
 	faults  []string
 }
 
-// An object has the address of its first field, but another size.
+// An object identifies a value that the audit has visited. It includes the size, because a struct has the same address as
+// its first field.
 type object struct{ address, size uintptr }
 
 func (r *Router) audit(p phase) (faults []string) {
@@ -130,7 +136,7 @@ func (r *Router) audit(p phase) (faults []string) {
 		a.visit(field(reflect.ValueOf(r.Inside().Shared), "leftovers").Addr())
 	}
 	if p == stopped {
-		lent, _ := r.Memory().WindowPool(clock.Now() + int64(time.Minute)) // an idle window's loan ends when somebody looks
+		lent, _ := r.Memory().WindowPool(clock.Now() + int64(time.Minute)) // this call expires the loans of idle windows
 		a.want("the used window pool", lent, 0)
 		a.want("the charged memory", r.Memory().Charged(), 0)
 		r.Inside().Shared.Table.Ledger.Each(func(address string, c links.BalanceCounts, _ *links.Failure) {
@@ -161,7 +167,8 @@ func (a *audit) want(what string, got, want int64) {
 	}
 }
 
-// visit takes a pointer to an object, or a slice of such.
+// visit checks the counters of the object that v points to, and of the objects reached through its follow fields. v may also
+// be a slice of pointers.
 func (a *audit) visit(v reflect.Value) {
 	if v.Kind() == reflect.Slice {
 		for _, each := range v.Seq2() {
@@ -190,7 +197,8 @@ func (a *audit) visit(v reflect.Value) {
 	}
 }
 
-// compareCredit wants an address to know its receivers' credit as their links do, and to have lent none of it.
+// compareCredit checks that an address's record of its receivers' credit agrees with their links. It also checks that peer
+// routers have no credit for the address, and that none of their messages waits there.
 func (a *audit) compareCredit(at *forward.Address) {
 	v := reflect.ValueOf(at)
 	if field(v, "dests.list").Len() == 0 {

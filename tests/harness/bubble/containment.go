@@ -7,9 +7,10 @@ import (
 	"sluice/amqp/amqptest"
 )
 
-// Provoke runs steps with the victim until one of them causes an internal error, disconnects it, and reports whether
-// there was one. It checks that the error has cost the victim its connection and others nothing, and that it does not
-// go on recurring. The checks at the end of the test find what it has left behind.
+// Provoke runs steps until one of them causes an internal error in the router, then disconnects victim, and reports whether
+// there was such an error. If so, it checks that the router has closed the victim's connection, that other connections still
+// work, and that the error does not keep recurring. The checks at the end of the test find any resources that the error has
+// leaked.
 func (r *Router) Provoke(victim *amqptest.Peer, steps ...func()) bool {
 	t, faults := r.mesh.T, r.Inside().Shared.Faults
 	t.Helper()

@@ -7,20 +7,21 @@ import (
 	"sync"
 )
 
-// A fieldPath leads to a field through structs and pointers. Finding it by name each time would be most of an audit's work.
+// A fieldPath locates a field through nested structs and pointers. Paths are cached, because looking them up by name each
+// time would take most of an audit's time.
 type fieldPath struct {
 	name  string // such as "incoming.backlog"
 	index []int
 }
 
-// A row is one of counters, with its fields found.
+// A row is an entry of the table counters, with its field names resolved to paths.
 type row struct {
 	zero   [stopped + 1][]fieldPath
 	follow []fieldPath
 }
 
 var (
-	fieldsMu sync.Mutex
+	fieldsMu sync.Mutex                      // guards rows and paths
 	rows     = make(map[string]*row)         // by type
 	paths    = make(map[[2]string]fieldPath) // by type and name
 )
@@ -55,7 +56,7 @@ func findPaths(owner reflect.Type, names string) (found []fieldPath) {
 	return found
 }
 
-// in returns the field of an object. Behind a nil pointer the result is invalid.
+// in returns the field within v. If the path crosses a nil pointer, it returns the zero reflect.Value.
 func (p fieldPath) in(v reflect.Value) reflect.Value {
 	for _, i := range p.index {
 		v = reflect.Indirect(v)

@@ -118,7 +118,7 @@ func (l *delayLine) read(from *amqptest.End, inFlight chan<- *segment, stalledUn
 		l.awaitStall(stalledUntil)
 		var transmit time.Duration
 		if l.Bandwidth > 0 {
-			// The lower bound keeps small writes from using up the segments.
+			// The lower bound keeps many small writes from reaching maxSegments.
 			transmit = max(time.Duration(int64(s.size)*8e9/l.Bandwidth), l.RTT/2/maxSegments)
 		}
 		s.due = time.Now().Add(transmit + l.RTT/2)

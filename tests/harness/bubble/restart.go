@@ -6,8 +6,8 @@ import (
 	"sluice/router/control/config"
 )
 
-// Crash stops the router after breaking its connections with other routers, so that they get
-// no word from it. The caller breaks those of its clients.
+// Crash cuts the router's connections with other routers and then stops it, so that they receive no close frames from it.
+// The caller must cut the connections of the router's clients.
 func (r *Router) Crash() {
 	n := r.mesh.network
 	n.mu.Lock()

@@ -16,13 +16,15 @@ type sites struct {
 	connector config.Connector // has the settings for mutual TLS
 }
 
-// Enroll makes all routers that are added from now on sites. The first must be an interior one, and holds the CA.
+// Enroll makes each router that is added from now on a site of "sluice mesh". The first must be an interior router, and
+// holds the CA.
 func (m *Mesh) Enroll() { m.sites = &sites{root: m.T.TempDir()} }
 
 // Dir returns the directory of a site.
 func (m *Mesh) Dir(id string) enroll.Dir { return enroll.Dir(filepath.Join(m.sites.root, id)) }
 
-// enroll gives a router's configuration a mesh directory, which a restarted router has already.
+// enroll configures a router for mutual TLS with its site's directory. It creates the directory, unless the router is
+// restarting and already has one.
 func (m *Mesh) enroll(c *config.Config) {
 	m.T.Helper()
 	id, dir := c.Router.ID, m.Dir(c.Router.ID)
@@ -52,7 +54,8 @@ connector: [{host: peer, port: 1, %[4]s}]
 	m.sites.connector = config.Connector{SSLProfile: dials.SSLProfile, SASLMechanisms: dials.SASLMechanisms}
 }
 
-// admit creates a site's directory. Nobody dials the address that it announces: Cables decide the topology.
+// admit creates a site's directory. No router dials the address that the site announces, because the test's Cables decide
+// the topology.
 func (m *Mesh) admit(id, role string) error {
 	at, empty := enroll.Address{Host: id, Port: "1"}, []byte("#\n")
 	if m.sites.first == "" {

@@ -15,9 +15,8 @@ var suite = func() string {
 	return filepath.Base(dir)
 }()
 
-// Record reports a figure that depends on the machine and its load, and so must
-// not fail a test. The name must be unique within the test and the same in every
-// run. If SLUICE_FIGURES names a file, the figure is appended to it, and
+// Record reports a measurement that depends on the machine and its load, and so must not fail a test. The name must be
+// unique within the test and the same in every run. If SLUICE_FIGURES names a file, the measurement is appended to it, and
 // "make pressure" lists it beside the baseline.
 func Record(t testing.TB, name string, value float64, unit string) {
 	t.Helper()

@@ -15,10 +15,12 @@ type matrix struct {
 
 var matrices sync.Map // by the name of the test
 
-// Matrix marks a test with many or large cells, of which a quick run takes about one in n. The first always runs.
+// Matrix marks a test with many or large subtests (cells). With -short, Cell lets the first of them run, and about one in n
+// of the others.
 func Matrix(t testing.TB, n uint32) { matrices.Store(t.Name(), &matrix{oneIn: n}) }
 
-// Cell skips a subtest of such a test unless it is in the sample. It does nothing in other tests.
+// Cell skips a subtest of a test marked with Matrix, unless the subtest is in the sample. It does nothing in other tests, or
+// without -short.
 func Cell(t testing.TB) {
 	t.Helper()
 	test, _, _ := strings.Cut(t.Name(), "/")

@@ -13,7 +13,7 @@ func Test(t testing.TB) {
 	}
 }
 
-// UnderRace marks one that does so only with the race detector.
+// UnderRace marks a test that takes more than about a second only with the race detector.
 func UnderRace(t testing.TB) {
 	t.Helper()
 	if race {
@@ -21,7 +21,8 @@ func UnderRace(t testing.TB) {
 	}
 }
 
-// Bulk marks one that repeats the paths of others with so much data that the race detector needs minutes.
+// Bulk marks a test that repeats the code paths of other tests with so much data that it takes minutes with the race
+// detector.
 func Bulk(t testing.TB) {
 	t.Helper()
 	if testing.Short() {

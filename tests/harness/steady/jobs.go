@@ -9,8 +9,9 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 )
 
-// Jobs are producers that take released and modified for success, as go-amqp's Send does, and repeat a job only after
-// an error. Their one worker takes five seconds to come back when it loses its connection.
+// Jobs runs several producers and one worker on an address. The producers treat the outcomes released and modified as
+// success, as go-amqp's Send does, and resend a job only after an error. The worker takes five seconds to come back when it
+// loses its connection.
 type Jobs struct {
 	address           string
 	ending            atomic.Bool
@@ -18,7 +19,7 @@ type Jobs struct {
 	producers, worker sync.WaitGroup
 	sent, retries     atomic.Int64
 
-	done  map[any]bool // of the worker
+	done  map[any]bool // the jobs received; only the worker uses done and twice until End
 	twice int64
 }
 

@@ -18,8 +18,9 @@ var (
 	timedLine     = regexp.MustCompile(`(?m)^(sent .* accepted after|creation-time:) .*\n`)
 )
 
-// Chapter plays a page whose reader runs each command in a terminal of its own, with the replacements of Ports.
-// It first creates the page's files and certificates. Lines with times are not compared.
+// Chapter runs the console examples of a guide page whose reader would use a separate terminal for each command. It replaces
+// text in the page as Ports does, and first creates the files and certificates that the page describes. Output lines that
+// contain times are not compared.
 func (s *Terminal) Chapter(name string, oldnew ...string) {
 	s.t.Helper()
 	ports := s.Ports(append(oldnew, "8672", strconv.Itoa(harness.FreePort(s.t)))...)
@@ -41,8 +42,8 @@ func (s *Terminal) Chapter(name string, oldnew ...string) {
 	}
 }
 
-// playTerminals starts the commands that keep running as jobs. It expects their output after
-// the next command that ends, or after the last one.
+// playTerminals runs a console block, and starts long-running commands as background jobs. It checks their output after the
+// next foreground command, or at the end of the block.
 func (s *Terminal) playTerminals(block string) {
 	s.t.Helper()
 	steps := strings.Split("\n"+block, "\n$ ")[1:]

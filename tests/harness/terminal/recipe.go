@@ -15,7 +15,8 @@ import (
 
 var consoleBlock = regexp.MustCompile("(?ms)^```console\n(.*?)^```$")
 
-// Ports replaces the ports that the guide uses with free ones. The given pairs of old and new text take precedence.
+// Ports returns a replacer that substitutes free ports for the ports that the guide uses. The given pairs of old and new
+// text take precedence.
 func (s *Terminal) Ports(oldnew ...string) *strings.Replacer {
 	for _, port := range []string{"55671", "55672", "5671", "5672", "5673", "5674", "5681"} {
 		oldnew = append(oldnew, port, strconv.Itoa(harness.FreePort(s.t)))
@@ -32,14 +33,14 @@ func (s *Terminal) InstallProton() {
 	s.Install("python3", python)
 }
 
-// Recipe plays the page recipe-NAME.md in a copy of deploy/examples, with the replacements of Ports.
-// The recipe must leave no job and no file behind.
+// Recipe runs the console examples of the page recipe-NAME.md in a copy of deploy/examples, and replaces text as Ports does.
+// The recipe must leave no background job and no file behind.
 func (s *Terminal) Recipe(name string, oldnew ...string) {
 	s.t.Helper()
 	ports := s.Ports(oldnew...)
 	for _, file := range s.examples(harness.Root()) {
 		if !slices.Contains([]string{".yaml", ".json", ".py", ".js", ".java", ".xml", ".properties"}, filepath.Ext(file)) {
-			continue // such as what a reader's own attempt has left
+			continue // such as files left over from running the recipe by hand
 		}
 		to := filepath.Join(s.Dir, file)
 		s.must(os.MkdirAll(filepath.Dir(to), 0o700))

@@ -22,8 +22,8 @@ type Terminal struct {
 	Dir string
 	// Varying matches the parts of a page's output whose digits differ from run to run. It may be nil.
 	Varying *regexp.Regexp
-	// Repeated matches the commands that are repeated until their output appears, because a
-	// reader is slower than routers are at connecting and subscribing. It may be nil.
+	// Repeated matches the commands that are retried until their expected output appears. A person who types them is slow
+	// enough for routers to connect and subscribe first, but the test is not. It may be nil.
 	Repeated *regexp.Regexp
 	// Compared counts the commands whose output was compared.
 	Compared int
@@ -162,7 +162,7 @@ func (s *Terminal) normalize(text string) string {
 	return s.Varying.ReplaceAllStringFunc(text, func(part string) string { return digits.ReplaceAllString(part, "N") })
 }
 
-// read returns a file that a job may not have created yet.
+// read returns the content of a file, or "" if the file does not exist, because a job may not have created it yet.
 func (s *Terminal) read(path string) string {
 	text, err := os.ReadFile(path)
 	if !os.IsNotExist(err) {

@@ -1,2 +1,3 @@
-// Command goamqp is the go-amqp application of TestApplications in tests/java, and the partner of all the others.
+// Command goamqp is the go-amqp application of TestApplications in tests/java. It is also the counterpart with which each
+// library's application exchanges messages.
 package main

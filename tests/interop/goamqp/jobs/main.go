@@ -49,7 +49,8 @@ func produce(ctx context.Context, session *amqp.Session, target string) error {
 	}
 }
 
-// work fails every nth attempt, if $APP_FAIL_EVERY says so.
+// work accepts messages until an error occurs. If $APP_FAIL_EVERY is n, it settles every nth delivery as modified with
+// delivery-failed instead.
 func work(ctx context.Context, receiver *amqp.Receiver) error {
 	nth, _ := strconv.Atoi(os.Getenv("APP_FAIL_EVERY"))
 	for attempt := 1; ; attempt++ {

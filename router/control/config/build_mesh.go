@@ -37,12 +37,14 @@ func (b *builder) applyMeshDir(e *entity, p *SSLProfile) bool {
 	return true
 }
 
-// hasMeshDir also holds for a profile that is not in this configuration.
+// hasMeshDir reports whether the named sslProfile has a meshDir. It also returns true for a name that this configuration
+// does not define.
 func (b *builder) hasMeshDir(profile string) bool {
 	return profile != "" && !slices.ContainsFunc(b.config.SSLProfiles, func(p SSLProfile) bool { return p.Name == profile && p.MeshDir == "" })
 }
 
-// checkSites reports a router that contradicts its certificate, and settings that would have no effect.
+// checkSites reports an error if the router's id or mode contradicts the certificate in a meshDir, or if acceptEdges,
+// meshClients or discoverSites is set where it would have no effect.
 func (b *builder) checkSites() {
 	for _, p := range b.config.SSLProfiles {
 		if p.MeshDir != "" && !b.elsewhere && !b.part {

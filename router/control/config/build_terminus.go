@@ -11,7 +11,8 @@ import (
 	"sluice/amqp/encoding"
 )
 
-// terminus reads what an auto-link asks of the source or target at the broker.
+// terminus reads and checks the capabilities, durability and filters that an auto-link requests for the source or target at
+// the broker.
 func (b *builder) terminus(e *entity, a *AutoLink) {
 	a.Capabilities = strings.Join(e.list("capabilities"), ",")
 	if a.Capabilities != "" && !isSymbol(a.Capabilities) {
@@ -64,7 +65,7 @@ func splitFilter(name string, v any) (descriptor, value any) {
 	return nil, nil
 }
 
-// FilterMap returns the filters as they were written; nil if there are none.
+// FilterMap returns the filters as they were written, or nil if there are none.
 func (a *AutoLink) FilterMap() (filters map[string]any) {
 	j := jsonParser{src: newSource("", a.Filters), report: new(reporter), end: len(a.Filters)}
 	if v, ok := j.value(0); ok {
@@ -73,7 +74,7 @@ func (a *AutoLink) FilterMap() (filters map[string]any) {
 	return filters
 }
 
-// FilterSet returns the filters as an encoded filter-set (§3.5.8); nil if there are none.
+// FilterSet returns the filters as an encoded filter-set (§3.5.8), or nil if there are none.
 func (a *AutoLink) FilterSet() ([]byte, error) {
 	filters := a.FilterMap()
 	if len(filters) == 0 {

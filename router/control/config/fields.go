@@ -18,7 +18,7 @@ import (
 // A field holds the attribute of the same name, ignoring case and the suffixes Seconds and Bytes.
 // The tag `attr:"NAME"` names another attribute, and `attr:"-"` marks a derived field. An option
 // may follow a comma: "words" for a list separated by spaces, "omitzero" if 0 means not set,
-// "address" if separators at the ends mean nothing.
+// "address" if leading and trailing separators are ignored in comparisons.
 type field struct {
 	attr   *schema.Attribute
 	index  []int

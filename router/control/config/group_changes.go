@@ -28,7 +28,8 @@ func GroupChanges(old, now *Vhost) (changes []Change) {
 	return changes
 }
 
-// groupDifferences returns the sorted attributes that differ, including those without a field of their name.
+// groupDifferences returns the sorted names of the attributes in which two groups differ. That includes the attributes that
+// are not stored in a struct field of the same name.
 func groupDifferences(a, b *Group) []string {
 	names := differences(schema.ByName("vhostUserGroupSettings"), a, b)
 	if a.ReadOnlyManagement != b.ReadOnlyManagement || a.ManagementForAll != b.ManagementForAll {

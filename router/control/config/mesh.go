@@ -16,26 +16,26 @@ import (
 var meshSectionNames = []string{"address", "exchange", "binding", "linkRoute", "policy", "vhost", userSection}
 
 const (
-	userSection   = "user" // only in a Mesh, where it has lost its password
-	siteAttribute = "site" // of an exchange, and only in a Mesh
+	userSection   = "user" // exists only in a Mesh, which stores the section without its password
+	siteAttribute = "site" // the site at which an exchange runs; exists only in a Mesh
 )
 
 // A Mesh is the configuration that "sluice mesh apply" gives every site. Environment variables and
 // passwords were resolved when it was read: nothing in it refers to the machine that uses it.
 type Mesh struct {
 	Version   int64  // 0 until it is published
-	Verifiers []byte // a users file; nil without users, and at an edge site that is not marked for them
+	Verifiers []byte // password verifiers as a users file; nil without users, or at an edge site that is not given them
 
 	content meshContent
 }
 
 // meshContent is the content of an enroll.Document.
 type meshContent struct {
-	File     string        `json:"file"` // that it was read from, for error messages
+	File     string        `json:"file"` // the name of the file that it was read from, for error messages
 	Sections []meshSection `json:"sections"`
 }
 
-// A meshSection is the same whichever syntax it was written in. Its values are strings or maps.
+// A meshSection is one section in a form that does not depend on the syntax of its file. Its values are strings or maps.
 type meshSection struct {
 	Name   string         `json:"name"`
 	Line   int            `json:"line"`
@@ -62,7 +62,7 @@ func DecodeMesh(d *enroll.Document) (*Mesh, error) {
 	return m, nil
 }
 
-// Encode returns the content of a document. It has no verifiers.
+// Encode returns the content of an enroll.Document for m. The content does not include the password verifiers.
 func (m *Mesh) Encode() []byte {
 	data, _ := json.Marshal(m.content) // cannot fail for values from a file or from JSON
 	return data
@@ -107,7 +107,8 @@ func (s meshSection) get(attribute string) string {
 
 const meshFilePrefix = "mesh configuration "
 
-// position cannot be mistaken for one in a local file, even if that has the same name.
+// position returns the position of a section. Its file name has a prefix, so that it cannot be mistaken for a position in a
+// local file of the same name.
 func (m *Mesh) position(s meshSection) Position {
 	return Position{File: meshFilePrefix + m.content.File, Line: s.Line}
 }
@@ -115,7 +116,7 @@ func (m *Mesh) position(s meshSection) Position {
 // has reports whether an entity at pos comes from m, which may be nil.
 func (m *Mesh) has(pos Position) bool { return m != nil && pos.File == m.position(meshSection{}).File }
 
-// Text returns the configuration in the .conf syntax. LoadMesh reads it back to the same Text.
+// Text returns the configuration in the .conf syntax. Loading the result with LoadMesh gives a Mesh with the same Text.
 func (m *Mesh) Text() string {
 	var texts []string
 	for _, s := range m.content.Sections {
@@ -158,7 +159,8 @@ func (s meshSection) text() string {
 	return b.String() + "}\n"
 }
 
-// literalJSON writes a value so that it names no environment variable.
+// literalJSON formats a value as JSON, quoting its strings so that they are not expanded as environment variables when they
+// are read again.
 func literalJSON(v value, indent string) string {
 	var parts []string
 	switch v.kind {
@@ -180,7 +182,7 @@ func literalJSON(v value, indent string) string {
 	return v.text
 }
 
-// canonical returns a checked section as a Mesh holds it.
+// canonical converts a checked section to the form in which a Mesh stores it.
 func canonical(e *entity) meshSection {
 	s := meshSection{Name: e.schema.FileName(), Line: e.pos.Line, Values: map[string]any{}}
 	for name, g := range e.given {

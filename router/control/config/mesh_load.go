@@ -17,18 +17,19 @@ import (
 type MeshUser struct {
 	Pos      Position
 	Name     string
-	Password auth.Secret // resolved; empty: the user keeps the current one
+	Password auth.Secret // resolved; if it is empty, the user keeps the current password
 }
 
-// LoadMesh reads a file for "sluice mesh apply". The Mesh has no verifiers, and is nil if the problems
-// include a mistake. Sites are the names that an exchange may give.
+// LoadMesh reads a file for "sluice mesh apply". The Mesh has no password verifiers, and is nil if the problems include an
+// error. The argument sites lists the valid values for the attribute site of an exchange.
 func LoadMesh(path string, sites []string) (*Mesh, []MeshUser, Problems) {
-	l := &meshLoader{reporter: &reporter{confByAnyName: true}, sites: sites} // "mesh show" prints that syntax
+	l := &meshLoader{reporter: &reporter{confByAnyName: true}, sites: sites} // "mesh show" prints the .conf syntax
 	return l.load(path, readFile(path, l.reporter))
 }
 
-// LoadWithMesh is Load for examining rules. One of the files may be for "sluice mesh apply", and then replaces
-// the site's stored mesh configuration. Its passwords are not read, so its users cannot log in.
+// LoadWithMesh is like Load, for commands that only examine a configuration's rules. One of the files may be a mesh
+// configuration (a file for "sluice mesh apply"), which then replaces the site's stored mesh configuration. The passwords in
+// that file are not read, so its users cannot log in.
 func LoadWithMesh(paths []string, opts Options) (*Config, Problems) {
 	var mesh *Mesh
 	var local []section
@@ -57,7 +58,8 @@ func LoadWithMesh(paths []string, opts Options) (*Config, Problems) {
 	return c.WithMesh(mesh)
 }
 
-// onlyForMesh reports whether a file has what only a mesh configuration can have, and nothing that stays local.
+// onlyForMesh reports whether a file must be a mesh configuration: it has a user section or an attribute site, and no
+// section of a type that is restricted to a site's own files.
 func onlyForMesh(sections []section) (found bool) {
 	for _, s := range sections {
 		if known := schema.ByFileName(s.name); known != nil && !InMesh(known.FileName()) {
@@ -69,7 +71,8 @@ func onlyForMesh(sections []section) (found bool) {
 	return found
 }
 
-// A meshLoader separates what only a mesh configuration has from the ordinary sections.
+// A meshLoader loads a mesh configuration. It separates the user sections and the site attributes, which only a mesh
+// configuration can have, from the ordinary sections.
 type meshLoader struct {
 	*reporter
 	sites    []string
@@ -78,7 +81,7 @@ type meshLoader struct {
 	sections []meshSection
 
 	passwordAt map[Position]bool
-	rulesOnly  bool // it is not to be published, so passwords are not resolved, and sites not checked
+	rulesOnly  bool // the result will not be published, so passwords are not resolved and sites are not checked
 }
 
 func (l *meshLoader) load(path string, sections []section) (*Mesh, []MeshUser, Problems) {
@@ -88,7 +91,7 @@ func (l *meshLoader) load(path string, sections []section) (*Mesh, []MeshUser, P
 	}
 	l.checkUsers()
 	l.refuseDoubtfulPasswords()
-	if expanded := new(reporter); len(l.mistakes) == 0 { // a variable may have brought in what is not UTF-8
+	if expanded := new(reporter); len(l.mistakes) == 0 { // an expanded variable may contain invalid UTF-8
 		checkText(sections, expanded)
 		l.mistakes = expanded.mistakes
 	}
@@ -96,7 +99,7 @@ func (l *meshLoader) load(path string, sections []section) (*Mesh, []MeshUser, P
 	if c == nil {
 		return nil, nil, problems
 	}
-	// Warnings without a place are about the router that this file does not describe.
+	// Warnings without a position concern the router as a whole, which this file does not describe.
 	warnings := slices.DeleteFunc(c.Warnings, func(p Problem) bool { return p.Pos.File == "" })
 	return &Mesh{content: meshContent{filepath.Base(path), l.sections}}, l.users, warnings
 }
@@ -184,7 +187,8 @@ const (
 	userBytes        = 359 // a line, without the name
 )
 
-// checkUsers reports duplicates, and more users than a mesh can hold. Hashing their passwords would take minutes.
+// checkUsers reports duplicate users, and more users than fit into a mesh configuration. It calculates the size in advance,
+// because hashing so many passwords would take minutes.
 func (l *meshLoader) checkUsers() {
 	definedAt, size := map[string]Position{}, usersHeaderBytes
 	for i, u := range l.users {
@@ -203,8 +207,8 @@ func (l *meshLoader) checkUsers() {
 	}
 }
 
-// refuseDoubtfulPasswords turns the warnings about how a password is written into mistakes. Nobody can look up later
-// which password was published.
+// refuseDoubtfulPasswords turns the warnings about how a password is written into errors, because the password that was
+// published cannot be looked up later.
 func (l *meshLoader) refuseDoubtfulPasswords() {
 	all := l.warnings
 	l.warnings = nil
@@ -217,7 +221,8 @@ func (l *meshLoader) refuseDoubtfulPasswords() {
 	}
 }
 
-// unexpanded matches what was meant as a variable. As a password, anybody could guess it from the user's name.
+// unexpanded matches text that was probably meant as an environment variable, but is not expanded. If that text became the
+// password, it would be easy to guess from the user's name.
 var unexpanded = regexp.MustCompile(`^\$\{\w+\}$|^\$[A-Z][A-Z0-9]*_[A-Z0-9_]+$`)
 
 func (l *meshLoader) password(a attr) auth.Secret {

@@ -10,15 +10,16 @@ import (
 	"sluice/router/control/files"
 )
 
-// localSections are a site's own files as they were loaded. A new mesh configuration is checked against
-// them, so that edits to the files still wait for a reload.
+// localSections are a site's own files as they were loaded. A new mesh configuration is checked against these sections and
+// not against the files on disk, so that edits to the files still wait for a reload.
 type localSections struct {
 	sections  []section
 	overrides Overrides
 	warnings  Problems
 }
 
-// Equal always holds: the entities in a Config say all that these sections do.
+// Equal returns true, so that comparisons of configurations ignore these sections. The entities in a Config carry the same
+// information.
 func (*localSections) Equal(*localSections) bool { return true }
 
 // MeshDir returns the directory whose mesh configures the router: the first meshDir, or "".
@@ -31,8 +32,9 @@ func (c *Config) MeshDir() string {
 	return ""
 }
 
-// WithStoredMesh is WithMesh for the newest document in MeshDir or, if that conflicts, the one that the router
-// last had in force. If there are documents and none can be used, it fails: the router would run without their policy.
+// WithStoredMesh calls WithMesh with the newest mesh configuration that is stored in MeshDir. If that conflicts with the
+// local sections, it uses the version that the router last had in force. It fails if there are stored versions and none can
+// be used, because the router would otherwise run without their policy.
 func (c *Config) WithStoredMesh() (*Config, Problems) {
 	dir := enroll.Dir(c.MeshDir())
 	if dir == "" {
@@ -65,13 +67,14 @@ func (c *Config) WithStoredMesh() (*Config, Problems) {
 	return c, nil
 }
 
-// WithMesh returns a copy of c with the entities of m in place of those of c.Mesh. It reads no files.
-// The problems are conflicts with the local sections, and name both places.
+// WithMesh returns a copy of c in which the entities of m replace the entities of c.Mesh. It reads no files. The problems
+// are conflicts with the local sections, and name the positions of both sections.
 func (c *Config) WithMesh(m *Mesh) (*Config, Problems) {
 	local := cmp.Or(c.Local, &localSections{warnings: c.Warnings})
 	opts, r := Options{ID: c.Router.ID, Elsewhere: true}, new(reporter)
 	shared := withoutRepeats(m.sectionsAt(c.Router.ID), local.sections, r)
-	// Errors are reported at the later section, and the local one is what can be corrected at this site.
+	// The local sections come last, because a conflict is reported at the later section, and the local section is the one
+	// that can be corrected at this site.
 	both, problems := newBuilder(opts, r).build(slices.Concat(shared, local.sections), local.overrides)
 	if both == nil {
 		return nil, slices.DeleteFunc(problems, func(p Problem) bool { return p.Warning })
@@ -89,7 +92,8 @@ func (c *Config) WithMesh(m *Mesh) (*Config, Problems) {
 	if old.has(c.Policy.Pos) || m.has(both.Policy.Pos) {
 		next.Policy = both.Policy
 	}
-	// The command has shown the warnings about m, and a link route's connection is expected at one site only.
+	// Warnings about m are dropped: "sluice mesh apply" has shown them, and the connection that a link route names is
+	// expected to exist at one site only.
 	with := slices.DeleteFunc(both.Warnings, func(p Problem) bool { return m.has(p.Pos) })
 	var without Problems
 	if alone, _ := newBuilder(opts, new(reporter)).build(local.sections, local.overrides); alone != nil {
@@ -99,7 +103,8 @@ func (c *Config) WithMesh(m *Mesh) (*Config, Problems) {
 	return &next, nil
 }
 
-// sectionsAt returns the ordinary sections that apply at a site. Bindings are where their exchange is.
+// sectionsAt returns the ordinary sections that apply at a site. An exchange and its bindings apply only at the exchange's
+// site.
 func (m *Mesh) sectionsAt(site string) (sections []section) {
 	if m == nil {
 		return nil
@@ -124,8 +129,8 @@ func (m *Mesh) sectionsAt(site string) (sections []section) {
 	return sections
 }
 
-// withoutRepeats leaves out the shared sections that a local file has too. A section can thus move from
-// the sites' files to the mesh without ever being absent.
+// withoutRepeats removes the mesh's sections that are identical to a local section, and warns of each. A section can thus
+// move from the sites' files to the mesh configuration without ever being absent.
 func withoutRepeats(shared, local []section, r *reporter) []section {
 	textOf := func(s section) string {
 		if e := checkSection(s, new(reporter)); e != nil {
@@ -147,7 +152,8 @@ func withoutRepeats(shared, local []section, r *reporter) []section {
 	})
 }
 
-// routeConflicts reports local link routes that a shared one would be mistaken for. Routes need no unique name.
+// routeConflicts reports each local link route that equals a link route of m in its key, ignoring names. The check for
+// duplicate names does not find these, because link routes need no name.
 func routeConflicts(routes []LinkRoute, m *Mesh) (problems Problems) {
 	shared := map[string]Position{}
 	for _, l := range routes {
@@ -161,7 +167,8 @@ func routeConflicts(routes []LinkRoute, m *Mesh) (problems Problems) {
 	return problems
 }
 
-// replaceShared returns the entities of current that are not from old, and those of both that are from m.
+// replaceShared returns the entities of current that do not come from the mesh configuration old, followed by the entities
+// of both that come from m.
 func replaceShared[T any](current []T, old *Mesh, both []T, m *Mesh, pos func(T) Position) []T {
 	return slices.Concat(
 		slices.DeleteFunc(slices.Clone(current), func(e T) bool { return old.has(pos(e)) }),

@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// CheckOmissions returns an error if replacing current by m would widen access because m leaves out a policy
-// setting, a vhost, its tenant or an unavailable address. It does not judge what m states, such as the groups of a vhost.
+// CheckOmissions returns an error if replacing current by m would widen access because m leaves out a policy setting, a
+// vhost, a vhost's attribute tenant, or an unavailable address. It does not judge the settings that m states explicitly,
+// such as the groups of a vhost.
 func (m *Mesh) CheckOmissions(current *Mesh) error {
 	before, problems := new(Config).WithMesh(current)
 	if before == nil {

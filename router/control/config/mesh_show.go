@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// JSON returns the configuration as a list of sections in the .json syntax. LoadMesh reads it back to the same Text.
+// JSON returns the configuration as a list of sections in the .json syntax. Loading the result with LoadMesh gives a Mesh
+// with the same Text.
 func (m *Mesh) JSON() []byte {
 	list := value{kind: listValue}
 	for _, s := range m.content.Sections {
@@ -18,7 +19,8 @@ func (m *Mesh) JSON() []byte {
 	return []byte(literalJSON(list, ""))
 }
 
-// shownSections reads the object that "sluice mesh show" prints in JSON or YAML. It returns the keys that are no part of that.
+// shownSections returns the sections in the object that "sluice mesh show" prints as JSON or YAML. The result rest has the
+// keys that do not belong to that format.
 func shownSections(keys []attr, r *reporter) (sections []section, rest []attr) {
 	if !slices.ContainsFunc(keys, func(a attr) bool { return a.name == "configuration" }) {
 		return nil, keys
@@ -37,8 +39,9 @@ func shownSections(keys []attr, r *reporter) (sections []section, rest []attr) {
 	return sections, rest
 }
 
-// Settings returns the attributes that the configuration states, by the entity's name in previews, such as
-// "address news/#". Those of a vhost's groups are called groups.GROUP.ATTRIBUTE. Users are left out.
+// Settings returns the attributes that the configuration sets explicitly. The outer map is keyed by the entity's name in
+// previews, such as "address news/#". The attributes of a vhost's groups are named groups.GROUP.ATTRIBUTE. Users are left
+// out.
 func (m *Mesh) Settings() map[string]map[string]string {
 	all := map[string]map[string]string{}
 	for _, s := range m.content.Sections {

@@ -13,7 +13,7 @@ import (
 func trimLeft(text string) string  { return strings.TrimLeftFunc(text, files.IsSpace) }
 func trimRight(text string) string { return strings.TrimRightFunc(text, files.IsSpace) }
 
-// asciiSpace is all that is trimmed from a password.
+// asciiSpace lists the characters that are trimmed from a password. Other white space is part of the password.
 const asciiSpace = " \t\f\v"
 
 // unicodeLineEnds are NEL, LS and PS. They end lines only in a file that has no other line ending.
@@ -24,7 +24,7 @@ var (
 	urlPassword = regexp.MustCompile(`([^\s:/]*:)[^\s/]\S*@`)
 )
 
-// redact hides what looks like a password in text that an error is about to quote.
+// redact hides anything that looks like a password in text that an error message is about to quote.
 func redact(text string) string {
 	return urlPassword.ReplaceAllString(secretValue.ReplaceAllString(text, "${1}…"), "${1}…@")
 }
@@ -62,7 +62,8 @@ func checkValueText(name string, v value, r *reporter) {
 	}
 }
 
-// checkDuplicateKeys covers maps with free names, such as groups. The schema check covers attributes.
+// checkDuplicateKeys warns of repeated keys in a map whose keys the user chooses, such as groups. Repeated attributes are
+// found by the schema check.
 func checkDuplicateKeys(a attr, r *reporter) {
 	lines := map[string]int{}
 	for _, key := range a.value.attrs {

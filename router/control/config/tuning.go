@@ -19,7 +19,8 @@ func (f FixedLimits) String() string {
 	return strings.Join(slices.DeleteFunc([]string{"sessionBytes", "linkBytes", "linkCapacity"}, func(name string) bool { return !f.has(name) }), " ")
 }
 
-// FixedWindows returns the limits that must not grow: those that were set, or differ from their defaults.
+// FixedWindows returns the self-tuning limits that must not grow, because they were set explicitly or differ from their
+// defaults.
 func (l *Limits) FixedWindows() FixedLimits {
 	return FixedLimits{
 		SessionBytes: l.Fixed.SessionBytes || l.SessionBytes != defaultSessionBytes,
@@ -28,7 +29,7 @@ func (l *Limits) FixedWindows() FixedLimits {
 	}
 }
 
-// isFixed tells whether an entity has a self-tuning limit of this name that must not grow.
+// isFixed reports whether an entity has a self-tuning limit of this name that must not grow.
 func isFixed(entity any, attribute string) bool {
 	l, ok := entity.(interface{ FixedWindows() FixedLimits })
 	return ok && l.FixedWindows().has(attribute)

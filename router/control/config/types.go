@@ -8,7 +8,7 @@ import (
 // the order of the files.
 type Config struct {
 	Router       Router
-	Listeners    []Listener // of AMQP and HTTP; see Listener.HTTP
+	Listeners    []Listener // both AMQP and HTTP listeners, distinguished by Listener.HTTP
 	Connectors   []Connector
 	SSLProfiles  []SSLProfile
 	AuthServices []AuthService
@@ -21,21 +21,22 @@ type Config struct {
 	Policy       Policy
 	Vhosts       []Vhost
 	Logs         []Log
-	LogLevels    *logging.Mask // for all modules, whatever Logs says; nil: not overridden
-	Warnings     Problems      // what does not keep the router from running
+	LogLevels    *logging.Mask // overrides Logs for all modules; nil for no override
+	Warnings     Problems      // problems that do not keep the router from running
 
 	ProxyProfiles []ProxyProfile
 	Cyrus         *CyrusFile // nil if the loader has not looked for it
 
-	// Mesh is the configuration of "sluice mesh apply", whose entities are in the lists above; nil without one.
+	// Mesh is the configuration from "sluice mesh apply", or nil. Its entities are included in the lists above.
 	Mesh *Mesh `json:"-"`
-	// Local is opaque, and nil unless a profile has a meshDir. An unexported field would break programs that compare configurations.
+	// Local holds the site's own sections for WithMesh. It is opaque, and nil unless a profile has a meshDir. It is exported
+	// because an unexported field would break programs that compare configurations.
 	Local *localSections `json:"-"`
 
-	GeneratedID bool `json:"-"` // nothing sets Router.ID, so it was made up
+	GeneratedID bool `json:"-"` // Router.ID was generated, because it was not configured
 }
 
-// entityTypes are the sections of a configuration, each after those that it can refer to.
+// entityTypes lists the section types of a configuration. Each type comes after the types that it can refer to.
 var entityTypes = []entityType{
 	typeOf("router", (*builder).addRouter, func(c *Config) []Router { return []Router{c.Router} }, func(*Router) string { return "" }),
 	typeOf("sslProfile", (*builder).addSSLProfile, func(c *Config) []SSLProfile { return c.SSLProfiles }, func(p *SSLProfile) string { return p.Name }),

@@ -30,7 +30,7 @@ func Values[T any](section string, entity *T) map[string]any {
 			values[f.attr.Name] = x
 		}
 	}
-	if a, ok := any(entity).(*AutoLink); ok { // it stores these in another form
+	if a, ok := any(entity).(*AutoLink); ok { // an AutoLink stores these attributes in another form
 		values["direction"], values["durability"] = a.Direction(), cmp.Or(a.Durability, "none")
 		if a.Filters != "" {
 			values["filters"] = a.FilterMap()
@@ -39,8 +39,8 @@ func Values[T any](section string, entity *T) map[string]any {
 	return values
 }
 
-// LoadValues is Load without files or environment variables. The line of each position is the number
-// of its section, from 1.
+// LoadValues is like Load, but uses no files or environment variables. The line of each position is the number of its
+// section, counted from 1.
 func LoadValues(sections []Section, opts Options) (*Config, Problems) {
 	parsed := make([]section, len(sections))
 	for i, s := range sections {

@@ -9,12 +9,13 @@ import (
 	foreign "sluice/router/internal/addressing/spelling"
 )
 
-// patternAttributes maps a group's lists of names to its lists of patterns.
+// patternAttributes maps the attributes of a group that list names to the corresponding attributes that list patterns.
 var patternAttributes = map[string]string{"sources": "sourcePattern", "targets": "targetPattern"}
 
 func isSeparator(c rune) bool { return c == '.' || c == '/' }
 
-// nativePattern replaces other products' wildcards. Why is empty if there are none.
+// nativePattern translates the wildcards of other products in item to the syntax of sluice. The result why explains how the
+// router reads the original, and is empty if item has no such wildcards.
 func nativePattern(item string) (pattern, why string) {
 	if t := foreign.Translate(item, func(string) bool { return false }); t.Wildcard {
 		return t.String(), t.Why
@@ -29,8 +30,8 @@ func hidesPrefix(item string) bool {
 	return strings.Contains(item, "//") && strings.IndexAny(address.Trim(item), "*#") == 0 && strings.IndexAny(item, "*#") > 0
 }
 
-// checkNameWildcards warns of an item of sources or targets that is written as a pattern. Reading it as one would
-// widen existing policies.
+// checkNameWildcards warns of an item of sources or targets that is written as a pattern. The router does not treat it as a
+// pattern, because that would widen existing policies.
 func (b *builder) checkNameWildcards(pos Position, names, item string) {
 	pattern, why := nativePattern(item)
 	switch {
@@ -45,7 +46,7 @@ func (b *builder) checkNameWildcards(pos Position, names, item string) {
 	}
 }
 
-// checkPatternWildcards warns of what only looks like a wildcard in sourcePattern or targetPattern.
+// checkPatternWildcards warns of an item of sourcePattern or targetPattern whose wildcards probably do not work as intended.
 func (b *builder) checkPatternWildcards(pos Position, names, item string) {
 	partial := func(word string) bool { return word != address.AnyToken && strings.Contains(word, address.AnyToken) }
 	switch pattern, why := nativePattern(item); {
@@ -58,7 +59,8 @@ func (b *builder) checkPatternWildcards(pos Position, names, item string) {
 	}
 }
 
-// wildcardAdvice says how to allow what a pattern matches. Names is sources or targets.
+// wildcardAdvice returns advice on how to allow the addresses that a pattern matches. The argument names is "sources" or
+// "targets".
 func wildcardAdvice(names, pattern string) string {
 	prefix, anyRest := strings.CutSuffix(pattern, address.AnyTokens)
 	switch {

@@ -6,8 +6,8 @@ const withheldText = `managementFileAccess withholds the details; run "sluice ch
 
 var errWithheld = errors.New(withheldText)
 
-// Withhold returns the error of a reload as a management client without file access may see it. Its text may quote
-// a file, so only the positions of Problems remain.
+// Withhold returns the error of a reload in the form that a management client without file access may see. The original text
+// may quote a file, so it is replaced, and only the positions of Problems remain.
 func Withhold(err error) error {
 	problems, ok := errors.AsType[Problems](err)
 	switch {

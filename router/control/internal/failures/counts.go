@@ -2,8 +2,8 @@ package failures
 
 // The indexes of Counts.
 const (
-	// How the messages have ended that entered the mesh at this router. Discarded ones are left out, since a topic
-	// needs no subscriber.
+	// The outcomes of the messages that entered the mesh at this router. Discarded messages are left out, since it is normal
+	// for a topic to have no subscriber.
 	Delivered = iota
 	Rejected
 	Released
@@ -11,19 +11,19 @@ const (
 	Expired
 	Dropped
 
-	// The deliveries to this router's receivers that have ended.
+	// The completed delivery attempts to this router's receivers.
 	Attempts
 	FailedAttempts
-	RejectedAttempts // of the failed ones
-	ReleasedAttempts // of the failed ones
-	LostAttempts     // of the failed ones, those whose receiver left
-	LostAtOnce       // of those, the ones whose receiver had accepted nothing
-	RepeatedAttempts // of the failed ones, those of messages that had often failed before
+	RejectedAttempts // failed attempts that the receiver rejected
+	ReleasedAttempts // failed attempts that the receiver released
+	LostAttempts     // failed attempts whose receiver left
+	LostAtOnce       // lost attempts whose receiver had not accepted any message
+	RepeatedAttempts // failed attempts of messages that had often failed before
 
 	counters
 )
 
-// minFailures is how many failures may be chance, however few messages there are.
+// minFailures is the number of failures that may be due to chance, however few messages there are.
 const minFailures = 3
 
 // Counts are the counters of an address or a receiver.
@@ -35,15 +35,16 @@ func (c *Counts) add(other Counts) {
 	}
 }
 
-// since returns the growth of the counters. They start again when the router has forgotten an address.
+// since returns the growth of the counters since an earlier sample. A counter that has shrunk counts as 0; that happens when
+// the router has forgotten an address and starts counting again.
 func (c Counts) since(earlier Counts) Counts {
 	for i, n := range earlier {
 		c[i] -= min(n, c[i])
 	}
-	if c[Attempts]*2 < c[FailedAttempts] { // it is not known, so no share can be calculated
+	if c[Attempts]*2 < c[FailedAttempts] { // the number of attempts was not measured, so no share can be calculated
 		clear(c[Attempts:RepeatedAttempts])
 	}
-	c[Attempts] = max(c[Attempts], c[FailedAttempts]) // they are not read at the same moment
+	c[Attempts] = max(c[Attempts], c[FailedAttempts]) // the two counters are not read at the same moment
 	return c
 }
 
@@ -56,7 +57,8 @@ func (c Counts) Ended() uint64 { return c.Failed() + c[Delivered] }
 // lost is the number of failed messages that their senders do not send again.
 func (c Counts) lost() uint64 { return c[Rejected] + c[Expired] + c[Dropped] }
 
-// unreceived reports whether the messages look as if their address had never had a receiver.
+// unreceived reports whether the counts suggest that the address has never had a receiver: no delivery attempt has failed,
+// and every message was released or dropped.
 func (c Counts) unreceived() bool {
 	return c[FailedAttempts] == 0 && c[Released]+c[Dropped] == c.Ended()
 }
@@ -73,7 +75,7 @@ const (
 	AtSenders
 )
 
-// A threshold is the share of messages that must not keep failing in some way.
+// A threshold is the percentage of messages or attempts at which one kind of failure is reported, if it persists.
 type threshold struct {
 	symptom Symptom
 	percent uint64
@@ -82,7 +84,8 @@ type threshold struct {
 
 type share func(Counts) (failed, of uint64)
 
-// reached reports whether the share is reached, even without some of the failures.
+// reached reports whether the failures in c reach the threshold. It leaves the number of failures given by without out of
+// the calculation.
 func (t *threshold) reached(c Counts, without uint64) bool {
 	failed, of := t.measure(c)
 	return failed >= max(without, 1) && (failed-without)*100 >= t.percent*(max(of, failed)-without)
@@ -95,13 +98,13 @@ func rejectedAttempts(c Counts) (failed, of uint64) { return c[RejectedAttempts]
 func lostAtOnce(c Counts) (failed, of uint64)       { return c[LostAtOnce], c[Attempts] }
 func repeatedAttempts(c Counts) (failed, of uint64) { return c[RepeatedAttempts], c[Attempts] }
 
-// declinedAttempts are those that a receiver has rejected or modified.
+// declinedAttempts measures the share of attempts that a receiver has rejected or modified.
 func declinedAttempts(c Counts) (failed, of uint64) {
 	return c[FailedAttempts] - min(c[LostAttempts]+c[ReleasedAttempts], c[FailedAttempts]), c[Attempts]
 }
 
-// exceptReleases leaves a counter of releases out of a share, unless nothing succeeds. A polling consumer takes one
-// message, and releases all others that it has prefetched.
+// exceptReleases returns a variant of measure that ignores the releases in the given counter, unless nothing has succeeded.
+// Releases can be normal: a polling consumer takes one message, and releases all others that it has prefetched.
 func exceptReleases(counter int, measure share) share {
 	return func(c Counts) (failed, of uint64) {
 		failed, of = measure(c)
@@ -113,7 +116,8 @@ func exceptReleases(counter int, measure share) share {
 	}
 }
 
-// frequentFailures is for messages whose successful counterparts are not known. It ignores occasional failures.
+// frequentFailures is like failedMessages, but ignores fewer than minFailures failures. It is used where the number of
+// successful messages is not known.
 func frequentFailures(c Counts) (failed, of uint64) {
 	if c.Failed() < minFailures {
 		return 0, 0

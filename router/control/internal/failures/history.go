@@ -8,13 +8,13 @@ import (
 	"sluice/router/address"
 )
 
-// Names that are each used only briefly are judged together, under these names.
+// Addresses that are each used only briefly are judged as a group, under these names.
 const (
 	Replies    = "(reply addresses)"
 	Unreceived = "(addresses without receivers)"
 )
 
-// Overflow is the ledger's name for the addresses that it has no room for.
+// Overflow is the name under which links.Ledger sums the addresses that it has no room for.
 const Overflow = "(other addresses)"
 
 // A Subject is an address, or one receiver of it.
@@ -26,7 +26,7 @@ type Subject struct {
 // A Party is the sender or receiver of a failed message. It is the zero value if that is not known.
 type Party struct {
 	User, Container string
-	Outcome, Error  string // that a receiver has given
+	Outcome, Error  string // the outcome and error with which the message failed
 }
 
 // An Observation has the counters of a subject, and the parties of its last failure.
@@ -34,26 +34,27 @@ type Observation struct {
 	Subject
 	Counts           Counts
 	Sender, Receiver Party
-	Broker           bool // the subject is a link to one
+	Broker           bool // the subject is a link to a broker
 }
 
-// A Report is about a subject whose messages keep failing. Its counts are the recent ones.
+// A Report describes a subject whose messages keep failing. Its Counts cover the recent samples since the failures began.
 type Report struct {
 	Observation
-	Example string // for Replies and Unreceived, one of those addresses
+	Example string // for the groups Replies and Unreceived, one address of the group
 	Symptom Symptom
 	Since   time.Time
 }
 
-// A History is not safe for concurrent use. The zero value is ready. Its size follows that of the last samples.
+// A History follows the counters of subjects from sample to sample. It is not safe for concurrent use. The zero value is
+// ready. Its size depends on the number of subjects in the recent samples.
 type History struct {
 	counts map[Subject]Counts // of the last sample
 	trends map[Subject]*trend
 }
 
-// Sample takes the counters of all reply addresses, and of every subject that has ever had a failure. It returns the
-// subjects that have kept failing for grace, sorted by address and link. Attempts that a sample leaves at 0 count in
-// the next one that has them.
+// Sample records the cumulative counters of all reply addresses, and of every subject that has ever had a failure. It
+// returns the subjects that have kept failing for the duration grace, sorted by address and link. The caller may leave
+// Attempts at 0 if it has not measured them; these attempts then count in the next sample that has a value.
 func (h *History) Sample(observations []Observation, now time.Time, grace time.Duration) (reports []Report) {
 	before := h.counts
 	h.counts = make(map[Subject]Counts, len(observations))
@@ -66,7 +67,7 @@ func (h *History) Sample(observations []Observation, now time.Time, grace time.D
 		switch {
 		case o.Link == 0 && address.IsReply(o.Address):
 			replies.merge(o)
-		case o.Address == Overflow: // a full ledger keeps the names of failed replies, but not those of the others
+		case o.Address == Overflow: // a full ledger keeps the names of failed replies, but not of delivered ones
 			replies.Counts[Delivered] += o.Counts[Delivered]
 			h.add(o.Subject, o, now)
 		case !known && o.Counts.unreceived():
@@ -96,7 +97,7 @@ func (h *History) Sample(observations []Observation, now time.Time, grace time.D
 	return reports
 }
 
-// Quiet reports whether nothing has failed lately. Then no sample is needed until something does.
+// Quiet reports whether nothing has failed lately. In that case, no sample is needed until the next failure.
 func (h *History) Quiet() bool { return len(h.trends) == 0 }
 
 // merge adds the counts of another observation, which becomes the example if it has failures.
@@ -109,7 +110,7 @@ func (o *Observation) merge(other Observation) {
 	o.Counts = sum
 }
 
-// add takes an observation whose counts are those of one interval.
+// add records an observation whose counts are the growth in one interval. A subject gets a trend at its first failure.
 func (h *History) add(subject Subject, o Observation, now time.Time) {
 	t := h.trends[subject]
 	if o.Counts.Failed()+o.Counts[FailedAttempts]+o.Counts[RepeatedAttempts] > 0 {

@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// maxSamples is how many intervals with traffic a trend looks back.
+	// maxSamples is the number of intervals with traffic that a trend keeps.
 	maxSamples = 8
-	// minBad is how many of them must reach a threshold.
+	// minBad is the number of intervals that must reach a threshold before failures are reported.
 	minBad = 3
 	// Failures have ended after minGood intervals below their threshold, or after maxPause without any.
 	minGood  = 4
@@ -23,11 +23,11 @@ type sample struct {
 
 // A trend is the recent past of a subject that has had failures.
 type trend struct {
-	latest   Observation // that had a failure
+	latest   Observation // the last observation that had a failure
 	failedAt time.Time
 	samples  []sample // oldest first
 
-	// While the messages keep failing:
+	// While the messages keep failing, these hold the threshold that was reached and the time when the failures began.
 	reached *threshold
 	since   time.Time
 }

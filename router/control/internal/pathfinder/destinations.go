@@ -32,7 +32,8 @@ func (t *pathFinder) uplink() (string, *transport.Conn) {
 	return "", nil
 }
 
-// edgeRouter returns the side and the connection of one that is connected here. Both are nil for others.
+// edgeRouter returns the Side (the edge connection) and the transport connection of the edge router with this ID. Both are
+// nil unless that router is connected to this one.
 func (t *pathFinder) edgeRouter(id string) (*links.Side, *transport.Conn) {
 	a := t.Shared.Table.Preview(address.Address{Class: address.Edge, Text: id}, true)
 	for _, d := range a.Preview().State(links.Provenance{}).Destinations {
@@ -43,7 +44,7 @@ func (t *pathFinder) edgeRouter(id string) (*links.Side, *transport.Conn) {
 	return nil, nil
 }
 
-// route is nil unless id is another interior router with a path.
+// route returns the route to another interior router, or nil if there is none.
 func (t *pathFinder) route(id string) *mesh.Route {
 	if t.Network == nil {
 		return nil
@@ -55,7 +56,7 @@ func (t *pathFinder) route(id string) *mesh.Route {
 	return nil
 }
 
-// connectionTo returns the connection to a neighbour of any kind; nil if there is none.
+// connectionTo returns the connection to a neighbouring interior or edge router, or nil if there is none.
 func (t *pathFinder) connectionTo(id string) *transport.Conn {
 	if t.Network != nil {
 		for _, n := range t.Network.Status().Neighbors {
@@ -78,7 +79,7 @@ func (t *pathFinder) connection(conn *transport.Conn) *Connection {
 	return t.byConn[conn]
 }
 
-// peerStep is named after the peer of a connection.
+// peerStep returns a step that is named after the container ID of a connection's peer.
 func (t *pathFinder) peerStep(kind string, conn *transport.Conn) *trace.Step {
 	s := &trace.Step{Kind: kind, Name: "inside the router"}
 	if c := t.connection(conn); c != nil {
@@ -105,8 +106,9 @@ func (t *pathFinder) routerStep(id string, edge bool, rtt int64, next trace.Arri
 	return s
 }
 
-// withUplink corrects the destinations at an edge router, which has a link up only while the address has a sender.
-// The way up has a Hop if it is the anonymous link.
+// withUplink returns the destinations of an address, and reports whether the message is sent over the uplink. An edge router
+// has a link to its interior router only while the address has a sender, so withUplink adds the destination that such a link
+// would create. That destination has a Hop if the message would use the anonymous link.
 func (t *pathFinder) withUplink(state preview.Address, a *forward.Address, p passage) (dests []preview.Destination, goesUp bool) {
 	dests = state.Destinations
 	interior, _ := t.uplink()
@@ -147,7 +149,7 @@ func (t *pathFinder) withUplink(state preview.Address, a *forward.Address, p pas
 	return append(dests, up), true
 }
 
-// noReceiverHint adds what this router knows of why an address has no receiver.
+// noReceiverHint returns a clause that explains why an address has no receiver, or "" if this router knows no reason.
 func (t *pathFinder) noReceiverHint(a *forward.Address, p passage) string {
 	for _, l := range t.AutoLinkList() {
 		if !l.In && l.Oper != "active" && l.Serves(t.Shared.Identity).Key() == a.Key {
@@ -163,7 +165,8 @@ func (t *pathFinder) noReceiverHint(a *forward.Address, p passage) string {
 	return ""
 }
 
-// destinations lists routers first, and then receivers: those that decide the result before the others.
+// destinations adds a step for each destination to parent. Routers come first. Receivers follow, ordered by status, so that
+// the receivers that decide the result are listed before the limit on steps is reached.
 func (t *pathFinder) destinations(parent *trace.Step, dests []preview.Destination, a *forward.Address, p passage) {
 	type receiver struct {
 		preview.Destination
@@ -213,7 +216,7 @@ func (t *pathFinder) isRouter(d preview.Destination) bool {
 	return d.Link == nil || d.Link.Info().Class != links.Endpoint && d.Side != nil
 }
 
-// verdict is what a receiver of this router does with the message.
+// verdict predicts the result of the message at a receiver of this router.
 func (t *pathFinder) verdict(d preview.Destination) trace.Verdict {
 	v := func(status trace.Status, reason string) trace.Verdict {
 		return trace.Verdict{Status: status, Reason: reason}
@@ -255,7 +258,8 @@ func (t *pathFinder) receiverStep(parent *trace.Step, d preview.Destination, v t
 	}
 }
 
-// waypoint completes the step of an auto-link, and follows those of this router that take from the same queue.
+// waypoint completes the step of an auto-link to a broker. If this router also has an active auto-link from the same queue,
+// it follows the message back into the mesh.
 func (t *pathFinder) waypoint(s *trace.Step, a *forward.Address, p passage) {
 	s.Kind, s.Detail = trace.Broker, "auto-link"
 	queue := func(l management.AutoLink) [3]string {
@@ -289,7 +293,7 @@ func (t *pathFinder) afterBroker(s *trace.Step, p passage) {
 	}
 }
 
-// hopStep leads to the next router.
+// hopStep returns the step that leads to the next router.
 func (t *pathFinder) hopStep(d preview.Destination, a *forward.Address, p passage) *trace.Step {
 	next := p.reenter(trace.ViaInterior, p.To, p.Phase).Arrival
 	var s *trace.Step

@@ -10,18 +10,19 @@ import (
 	"sluice/router/control/network"
 )
 
-// A Router is what a trace reads of a running router.
+// A Router holds the parts of a running router that a trace reads.
 type Router struct {
 	Shared       *admission.Router
 	Network      *network.Network // nil unless it is an interior router
 	Agent        *edge.Agent      // nil unless it is an edge router
 	AutoLinkList func() []management.AutoLink
 	Connections  []Connection
-	// SenderReason returns the attribute waitReason of an incoming link, under the lock of its connection.
+	// SenderReason returns the management attribute waitReason of an incoming link. It is called under the lock of the
+	// link's connection.
 	SenderReason func(*driver.Driver, transport.Link, *links.Status) links.WaitReason
 }
 
-// A Connection is one with a peer.
+// A Connection is a connection to a client, a broker or another router.
 type Connection struct {
 	ID      uint64
 	Driver  *driver.Driver

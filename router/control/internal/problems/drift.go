@@ -54,7 +54,7 @@ func (s *Snapshot) drifted(d drift.Difference, routers []string) measure.Problem
 	}
 }
 
-// driftSubject is the same at both routers.
+// driftSubject names the setting that differs. Both routers get the same name, so that their problems have the same cause.
 func driftSubject(d drift.Difference) string {
 	if d.Kind == drift.Address && d.Attribute == "" {
 		return d.Name

@@ -11,8 +11,8 @@ import (
 	"sluice/router/internal/base/quota"
 )
 
-// addressLimits finds the addresses and filter summaries that wait for room in the routing tables, and the totals for
-// which links are refused, here or at the interior router.
+// addressLimits finds the addresses and filter summaries that wait for room in the routing tables. It also finds the
+// router-wide quotas because of which links are refused, either here or at this edge router's interior router.
 func addressLimits(s *Snapshot) (list []finding) {
 	for _, g := range s.Omitted {
 		list = append(list, s.aboutRouter(omittedProblem(s.ID, g))...)
@@ -90,7 +90,7 @@ func omittedProblem(router string, g omitted.Group) measure.Problem {
 	return p
 }
 
-// keyText names an announced key in a sentence.
+// keyText returns the words for an announced address key in a problem's text.
 func keyText(key string) string {
 	if name, ok := address.ParseKey(key); ok && name.Class == address.Edge {
 		return "edge router " + Short(name.Text)

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// minUnanswered is how often a host must leave before choosing a login mechanism to be a problem. A broken
-	// connection looks the same.
+	// minUnanswered is the number of times that a host must disconnect before choosing a SASL mechanism for that to be a
+	// problem. A single case may just be a broken connection.
 	minUnanswered = 3
 	// A rule's refusals persist if one peer was refused minRetries times over the short grace period, or if there are
 	// minRefusals in all.
@@ -25,7 +25,7 @@ const (
 	refusalsEnd = 2 * time.Minute
 )
 
-// sumRefusals returns the latest row of a group, with the unresolved refusals of all.
+// sumRefusals returns the latest refusal of a group, with Count and Since covering the unresolved refusals of all its rows.
 func sumRefusals(group []*refusals.Row) measure.Refusal {
 	sum := slices.MaxFunc(group, func(a, b *refusals.Row) int { return a.Last.Compare(b.Last) }).Refusal
 	sum.Count, sum.Since = 0, sum.Last
@@ -38,7 +38,8 @@ func sumRefusals(group []*refusals.Row) measure.Refusal {
 	return sum
 }
 
-// userAndHost also names those that a sum stands for.
+// userAndHost returns the user and host of a refusal. For a summary row, it returns "other users" and "other hosts" in place
+// of empty fields.
 func userAndHost(r *measure.Refusal) (user, host string) {
 	if r.Others {
 		return cmp.Or(r.User, "other users"), cmp.Or(r.Host, "other hosts")
@@ -86,7 +87,7 @@ func idleReceivers(s *Snapshot) (list []finding) {
 	return list
 }
 
-// refusedLogins finds each user and host, from the first refusal on.
+// refusedLogins finds each pair of user and host that has unresolved refused logins. There is no grace period.
 func refusedLogins(s *Snapshot) (list []finding) {
 	groups := groupBy(s.Refusals, func(r *refusals.Row) (string, bool) {
 		user, host := userAndHost(&r.Refusal)
@@ -113,7 +114,8 @@ func (s *Snapshot) stillRefused(r *refusals.Row) bool {
 	return r.Unresolved > 0 && s.Now.Sub(r.Last) < refusalsEnd
 }
 
-// persistentRefusals finds each rule that keeps refusing something, except for the kinds of problem above.
+// persistentRefusals finds each rule that keeps refusing peers. It leaves out the refusals that closedForMemory,
+// idleReceivers and refusedLogins report.
 func persistentRefusals(s *Snapshot) (list []finding) {
 	key := func(r *refusals.Row) (string, bool) {
 		hasOwnKind := r.AtLogin || r.Rule == refusals.Eviction || r.Rule == measure.IdleRule
@@ -185,7 +187,7 @@ func (s *Snapshot) persistentRefusal(group []*refusals.Row, count uint64) measur
 			p.Explains = append(p.Explains, noReceiversCause(row.Address))
 		}
 	}
-	if r.Kind == measure.MessageRefusal { // those of anonymous links do not count under the name that they give
+	if r.Kind == measure.MessageRefusal { // refused messages of anonymous links do not count under their own address
 		p.Explains = []string{failingCause(r.Address), failingCause(failures.Overflow)}
 	}
 	return p
@@ -203,7 +205,7 @@ func refusalCause(r *refusals.Row) string {
 	return fmt.Sprintf(": %s (%s)", cmp.Or(errorText(r.Reason), "no reason was given"), Short(r.Rule))
 }
 
-// refusalOfSite returns nil unless this router turns the site away.
+// refusalOfSite returns a refusal of the site with this ID that still persists, or nil.
 func (s *Snapshot) refusalOfSite(id string) *refusals.Row {
 	for i := range s.Refusals {
 		if r := &s.Refusals[i]; r.Kind == measure.SiteRefusal && r.Container == id && s.stillRefused(r) {

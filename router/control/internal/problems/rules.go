@@ -9,12 +9,12 @@ import (
 // A rule finds problems of one kind.
 type rule struct {
 	kind    measure.ProblemKind
-	grace   func(*Snapshot) time.Duration // how long a finding must last; nil for not at all
+	grace   func(*Snapshot) time.Duration // how long a finding must last to become a problem; nil for no delay
 	find    func(*Snapshot) []finding
 	heading string // the problem's name replaces %s or %q
 
-	// others follows the number of problems beyond maxListed; the router's ID replaces %s. The command seeAll shows
-	// them. Without others, all are listed.
+	// If a rule has more than maxListed problems, one summary replaces the rest. Its text is their number followed by
+	// others, in which the router's ID replaces %s, and its command is seeAll. If others is empty, all problems are listed.
 	others, seeAll string
 	offline        bool // seeAll reads files, so it cannot be directed at a router
 	oldestFirst    bool // the oldest are listed, rather than the first that find returns
@@ -22,7 +22,7 @@ type rule struct {
 
 func shortGrace(*Snapshot) time.Duration { return 10 * time.Second }
 
-// stuckGrace is for what happens now and then wherever senders are faster than receivers.
+// stuckGrace is the grace period for conditions that occur now and then wherever senders are faster than receivers.
 func stuckGrace(s *Snapshot) time.Duration { return max(s.StuckAfter, shortGrace(s)) }
 
 var rules = []rule{

@@ -14,8 +14,8 @@ import (
 // siteGrace is how long a site may take to appear after this router has started, or has learnt of it.
 const siteGrace = 20 * time.Second
 
-// overdue is for a site that is not reachable. One that this router has seen leave is either lost, which is another
-// problem, or has shut down cleanly.
+// overdue reports whether an unreachable site has been missing for long enough to be reported. A site that this router has
+// seen leave is either lost, which lostRouters reports, or has shut down cleanly and may stay away for MaintenanceTime.
 func (s *Snapshot) overdue(site Site) bool {
 	switch {
 	case slices.ContainsFunc(s.Lost, func(l LostRouter) bool { return l.ID == site.ID }):
@@ -56,7 +56,7 @@ func unreachableSites(s *Snapshot) (list []finding) {
 	return list
 }
 
-// isolated replaces the findings about all other sites by one about this site.
+// isolated replaces the findings about several unreachable sites by one finding that this site is isolated.
 func (s *Snapshot) isolated(missing []finding) []finding {
 	var sites, causes []string
 	for _, f := range missing[:min(len(missing), maxRouters)] {
@@ -73,8 +73,8 @@ func (s *Snapshot) isolated(missing []finding) []finding {
 	})
 }
 
-// outdatedSites finds this router if it cannot use the newest version of "sluice mesh apply". The CA's site also
-// finds the others, which may be too old to know of it.
+// outdatedSites finds this router if it cannot use the newest mesh configuration (from "sluice mesh apply"). At the CA's
+// site, it also finds the other sites that lag behind, since they may be too old to know of that configuration.
 func outdatedSites(s *Snapshot) (list []finding) {
 	if own := s.Document; own.Failure != "" && !s.Now.Before(own.Since) {
 		list = append(list, found(outdated(s.ID, own, own.Newest, own.Since)))
@@ -116,7 +116,7 @@ func unsavedCRL(s *Snapshot) []finding {
 	})}
 }
 
-// overdueClients finds the clients of the mesh that nobody renews, those that expire soonest first.
+// overdueClients finds the mesh's clients whose certificates are overdue for renewal, ordered by expiry.
 func overdueClients(s *Snapshot) (list []finding) {
 	slices.SortFunc(s.OverdueClients, func(a, b enroll.Site) int {
 		return cmp.Or(a.Expires.Compare(b.Expires), cmp.Compare(a.Name, b.Name))

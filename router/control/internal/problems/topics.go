@@ -9,7 +9,8 @@ import (
 	"sluice/router/control/measure"
 )
 
-// unmatchedTopics finds the topics that miss a subscription by a typo. Others without subscribers are normal.
+// unmatchedTopics finds the topics without subscribers that would match a subscription but for one typo. Other topics
+// without subscribers are normal.
 func unmatchedTopics(s *Snapshot) (list []finding) {
 	for _, t := range s.UnmatchedTopics {
 		list = append(list, finding{
@@ -47,7 +48,8 @@ func routersWithoutTopics(s *Snapshot) (list []finding) {
 	return list
 }
 
-// refusedTopics finds those that an edge router cannot extend over its uplink. Their clients notice nothing.
+// refusedTopics finds the topics and subscriptions for which the interior router refuses this edge router's link. The edge
+// router's clients get no error in that case.
 func refusedTopics(s *Snapshot) (list []finding) {
 	for _, r := range s.RefusedTopics {
 		effect, attribute := "get no messages from", "sources"
@@ -116,7 +118,8 @@ func (s *Snapshot) slowFiltersOf(backlogs []*FilterBacklog) measure.Problem {
 	}
 }
 
-// losses finds the work queues or subscriptions that have lost messages lately, those with the most first.
+// losses finds the work queues (if jobs is set) or the subscriptions that have lost messages lately, ordered by decreasing
+// loss.
 func (s *Snapshot) losses(jobs bool, describe func(Loss, *measure.Problem)) (list []finding) {
 	worstFirst := func(a, b Loss) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(b.Unevaluated, a.Unevaluated), cmp.Compare(a.Key, b.Key))

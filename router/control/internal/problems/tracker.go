@@ -16,24 +16,26 @@ import (
 const (
 	// maxListed is how many problems of a rule are listed one by one.
 	maxListed = 100
-	// maxHeadingName is the most bytes of a name in a heading.
+	// maxHeadingName is the maximum number of bytes of a name in a heading.
 	maxHeadingName = 40
 )
 
 // A finding is a condition that holds now. It becomes a problem when it has lasted for the rule's grace period.
 type finding struct {
-	key string // tells the findings of one kind apart
-	// since is when it began. If that is zero, it began when the Tracker first saw its key and episode.
+	key string // distinguishes the findings of one kind
+	// since is when the condition began. If it is zero, the Tracker uses the time when it first saw this key and episode.
 	since   time.Time
 	episode uint64 // changes if the condition has ended and come back between two snapshots
 	certain bool   // it cannot be a passing state, so the grace period does not apply
-	// confirm, if not nil, is a further test after the grace period.
+	// confirm, if not nil, is called after the grace period. The finding becomes a problem only if it returns true.
 	confirm func() bool
-	// describe is called only for those that are listed. The Tracker fills in Kind, Key, Since and Heading.
+	// describe is called only for the findings that are listed individually. The Tracker fills in Kind, Key and Since, and
+	// Heading if that is empty.
 	describe func() measure.Problem
 }
 
-// found returns a finding that is described already, for rules that find few. Its key defaults to its name.
+// found wraps a problem that is already described in a finding, for rules that find few problems. The finding's key is
+// p.Key, or p.Name if that is empty.
 func found(p measure.Problem) finding {
 	return finding{key: cmp.Or(p.Key, p.Name), since: p.Since, describe: func() measure.Problem { return p }}
 }
@@ -158,7 +160,7 @@ func (r *rule) problem(f finding) measure.Problem {
 	return p
 }
 
-// summary is the problem that stands for those that are not listed.
+// summary returns the problem that stands for the findings beyond maxListed.
 func (r *rule) summary(s *Snapshot, rest []finding) measure.Problem {
 	command := r.seeAll
 	if !r.offline {

@@ -1,8 +1,10 @@
-// Package refusals keeps the record of what a router has refused lately: who, what, how often, and by which rule.
+// Package refusals records a router's recent refusals: which peer was refused, what it asked for, how often, and by which
+// rule.
 //
-// Peers choose the names, so the record is bounded in three ways. Texts are cut. One source has only a few rows, so
-// that it cannot displace the others. And each kind has at most maxRows. A row that has to go is added to one that
-// sums "others" of its rule, and rows that have been refused repeatedly go last.
+// Peers choose the names, so the record is bounded in three ways. Texts are truncated. One source (a host, or a user at a
+// host) has only a few rows, so that it cannot displace the others. And each kind of refusal has at most maxRows rows. An
+// evicted row is added to a summary row for its rule (Refusal.Others). Rows with repeated refusals are evicted later than
+// rows with a single burst.
 //
 // Package server reports the refusals, and package problems decides which of them need attention.
 package refusals

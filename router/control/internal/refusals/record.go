@@ -11,25 +11,28 @@ import (
 	"sluice/router/control/measure"
 )
 
-// Rules that the record or the problems tell apart.
+// The values of Refusal.Rule that this package or package problems treats specially.
 const (
-	// Authentication refuses wrong credentials, which may be guesses.
+	// Authentication is the rule for wrong credentials, which may be guesses.
 	Authentication = "authentication"
 	// Mechanisms stands for a client that left before it chose a SASL mechanism.
 	Mechanisms = "saslMechanisms"
-	// Eviction closes an open connection for lack of memory. The user of its rows is the client's container.
+	// Eviction is the rule for an open connection that was closed for lack of memory. In its rows, User holds the client's
+	// container.
 	Eviction = "closed for memory"
 )
 
 const (
 	// Retention is how long a row is kept after its last refusal.
 	Retention = 10 * time.Minute
-	// maxName and maxReason are the most bytes that are kept of a name and an error.
+	// maxName and maxReason are the maximum lengths, in bytes, of a name and an error text in a row.
 	maxName   = 256
 	maxReason = 600
-	// maxMistyped is how many wrong passwords a login excuses. Who needed more attempts may have guessed it.
+	// maxMistyped is the number of wrong passwords that a successful login resolves. A client that needed more attempts may
+	// have guessed the password.
 	maxMistyped = 5
-	// maxResolved is how often logins resolve a row. At a connection limit, some clients get in and others do not.
+	// maxResolved is how many times successful logins can resolve one row. At a connection limit, some clients are admitted
+	// while others keep being refused.
 	maxResolved = 3
 )
 
@@ -40,15 +43,17 @@ var kinds = [...]string{
 // A Row is a refusal in the record.
 type Row struct {
 	measure.Refusal
-	// Unresolved is the part of Count that no later login has resolved. It began at UnresolvedSince.
+	// Unresolved is the part of Count that no later successful login has resolved. The first of these refusals was at
+	// UnresolvedSince.
 	Unresolved      uint64
 	UnresolvedSince time.Time
-	resolved        int // times
+	resolved        int // how many times a login has resolved the row
 }
 
-// A Record is safe for concurrent use. The zero value is ready.
+// A Record holds the recent refusals of a router. It is safe for concurrent use. The zero value is ready.
 type Record struct {
-	// Each kind has its own lock, which is a leaf: a flood of refused messages does not delay logins.
+	// Each kind has its own lock, so that a flood of refused messages does not delay logins. No other lock is taken under
+	// it.
 	byKind [len(kinds)]struct {
 		sync.Mutex
 		table
@@ -121,7 +126,7 @@ func (rec *Record) Rows(now time.Time) (rows []Row) {
 	return rows
 }
 
-// Totals returns the number of refusals that there have ever been, for every kind.
+// Totals returns, for each kind, the number of refusals since the router started.
 func (rec *Record) Totals() map[string]uint64 {
 	totals := make(map[string]uint64, len(kinds))
 	for i, kind := range kinds {
@@ -140,7 +145,8 @@ func withoutPort(host string) string {
 	return host
 }
 
-// bounded returns valid UTF-8 that shares no memory with text, which may be part of a large frame.
+// bounded truncates text to about limit bytes of valid UTF-8. The result shares no memory with text, which may be part of a
+// large frame.
 func bounded(text string, limit int) string {
 	text = strings.ToValidUTF8(text[:min(len(text), 2*limit)], "\uFFFD")
 	return strings.Clone(measure.Cut(text, limit))

@@ -9,20 +9,22 @@ import (
 )
 
 const (
-	// maxRows is the most rows of one kind. Beyond it, a quarter goes at once, so that sorting them is rare.
+	// maxRows is the maximum number of rows of one kind. When it is exceeded, a quarter of the rows are evicted at once, so
+	// that they rarely have to be sorted.
 	maxRows = 256
-	// maxUsers is how many rows a host has for refused connections and logins, besides its sums.
+	// maxUsers is the maximum number of rows that a host has for refused connections or logins, besides its summary rows.
 	maxUsers = 8
-	// maxAddresses is how many rows a user at a host has for refused links or messages, besides its sums.
+	// maxAddresses is the maximum number of rows that a user at a host has for refused links or messages, besides its
+	// summary rows.
 	maxAddresses = 32
-	// repeatAfter tells a peer that tries again from a burst.
+	// repeatAfter is the time over which a row's refusals must be spread to count as retries rather than as one burst.
 	repeatAfter = time.Second
 )
 
 // A source is the part of a row's identity that a peer cannot vary at will.
 type source struct{ host, user string }
 
-// source also returns how many rows the source may have.
+// source returns the source of the row, and the number of rows that this source may have.
 func (r *Row) source() (_ source, limit int) {
 	if r.Kind == measure.LinkRefusal || r.Kind == measure.MessageRefusal {
 		return source{r.Host, r.User}, maxAddresses
@@ -30,7 +32,7 @@ func (r *Row) source() (_ source, limit int) {
 	return source{host: r.Host}, maxUsers
 }
 
-// A rowKey tells the rows of one source apart.
+// A rowKey distinguishes the rows of one source.
 type rowKey struct {
 	address, user, vhost, rule string
 	atLogin, others            bool
@@ -38,7 +40,7 @@ type rowKey struct {
 
 func (r *Row) key() rowKey { return rowKey{r.Address, r.User, r.Vhost, r.Rule, r.AtLogin, r.Others} }
 
-// sumsRule reports whether the row is the sum for all sources.
+// sumsRule reports whether the row is the summary of a rule's evicted rows from all sources.
 func (r *Row) sumsRule() bool { return r.Others && r.Host == "" }
 
 // rank is higher for the rows that are kept longer.
@@ -96,7 +98,7 @@ func (t *table) add(r Row) {
 	}
 }
 
-// limitSource makes room for the row that a source has just got.
+// limitSource evicts an older row of a source if the row that was just added puts the source over its limit.
 func (t *table) limitSource(from source, limit int) {
 	rows := t.bySource[from]
 	var first *Row
@@ -115,8 +117,8 @@ func (t *table) limitSource(from source, limit int) {
 	}
 }
 
-// evict moves the refusals of a row to the sum for a source. The sum of a whole rule is forgotten instead, which takes
-// hundreds of rules or tenants.
+// evict removes a row, and adds its refusals to the summary row of the source to. If the row is itself the summary of a
+// whole rule, its refusals are forgotten; that takes hundreds of rules or tenants.
 func (t *table) evict(r *Row, to source) {
 	t.remove(r)
 	if r.sumsRule() {
@@ -127,7 +129,8 @@ func (t *table) evict(r *Row, to source) {
 	t.merge(sum)
 }
 
-// merge adds r to the row with its identity, and reports whether that is new.
+// merge adds r to the row with the same source and key, or inserts it if there is none. It reports whether it has inserted a
+// row.
 func (t *table) merge(r Row) (isNew bool) {
 	from, _ := r.source()
 	key := r.key()

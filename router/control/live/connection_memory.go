@@ -9,13 +9,15 @@ import (
 	"sluice/router/control/measure"
 )
 
-// throttled reports whether the connection gets no more memory for now. Exhausted says that the router has none left.
+// throttled reports whether the connection currently gets no more memory. The argument exhausted says that the router has no
+// memory left.
 func (c *Connection) throttled(exhausted bool) bool {
 	h := c.Driver.Conn().Holder()
 	return h.Waits() || exhausted && h.Tight() || c.Driver.Conn().Withholding()
 }
 
-// stalledBytes is what waited for the stalled receivers of each connection, by its ID. It is immutable.
+// stalledBytes is a measurement of the bytes that waited for the stalled receivers of each connection, by connection ID. It
+// is immutable once it is stored in State.stalled.
 type stalledBytes struct {
 	at    time.Time
 	bytes map[uint64]int64
@@ -31,7 +33,8 @@ func (st *State) measureStalled() *stalledBytes {
 	return s
 }
 
-// stalledFor returns what waits for the stalled receivers of c. The rows of a query share one pass over the addresses.
+// stalledFor returns the number of bytes that wait for the stalled receivers of c. It reuses a recent measurement, so that
+// the rows of a management query share one pass over the addresses.
 func (st *State) stalledFor(c *Connection) int64 {
 	s := st.stalled.Load()
 	if s == nil || time.Since(s.at) >= fresh {
@@ -40,8 +43,8 @@ func (st *State) stalledFor(c *Connection) int64 {
 	return s.bytes[c.ID]
 }
 
-// ClosingForMemory notes that the connections are about to be closed for lack of memory, which is a problem for as long
-// as a refused login.
+// ClosingForMemory records that the connections are about to be closed for lack of memory. Each is recorded as a refusal,
+// and so is reported as a problem for refusals.Retention.
 func (st *State) ClosingForMemory(list []*Connection) {
 	if len(list) == 0 {
 		return
@@ -57,7 +60,7 @@ func (st *State) ClosingForMemory(list []*Connection) {
 			why = fmt.Sprintf("it used %.1f MiB", float64(used)/(1<<20))
 		}
 		st.mu.Lock()
-		if !c.closedForMemory { // it may take a while to end
+		if !c.closedForMemory { // record it only once, although it may take a while to end
 			c.closedForMemory = true
 			st.RecordRefusal(measure.Refusal{
 				Kind: measure.ConnectionRefusal, User: name, Host: c.Host, Rule: refusals.Eviction, Reason: why,

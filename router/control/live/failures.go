@@ -12,15 +12,15 @@ import (
 )
 
 const (
-	// failingAfter is how long messages must fail to be a problem, unless stuckDeliverySeconds is shorter. Receivers
-	// that reconnect after a restart take less.
+	// failingAfter is how long messages must keep failing to be a problem, unless stuckDeliverySeconds is shorter. Receivers
+	// that reconnect after a restart need less time than this.
 	failingAfter = 20 * time.Second
-	// maxSurveyed is the most links and addresses of a router that counts the deliveries of each address for this
-	// purpose, which visits them all. A larger one judges by the senders' outcomes and by single receivers.
+	// maxSurveyed is the number of links and addresses up to which the router counts the delivery attempts of each address,
+	// which requires visiting all of them. A larger router judges only by the senders' outcomes and by single receivers.
 	maxSurveyed = 20_000
 )
 
-// A failureSampler belongs to the sweep.
+// A failureSampler holds the state of sampleFailures. It has no lock, because only Watch uses it.
 type failureSampler struct {
 	history        failures.History
 	sampled        time.Time
@@ -28,13 +28,13 @@ type failureSampler struct {
 	receiversFail  bool   // according to the last sample
 }
 
-// A failedReceiver is what the last scan has seen of an outgoing link that has had a failure.
+// A failedReceiver holds the counters, as of the last scan, of an outgoing link that has had a failure.
 type failedReceiver struct {
 	attempts, failed uint64
 	last             *links.Failure
 }
 
-// sampleFailures updates st.failing every watchInterval, and reports whether it has.
+// sampleFailures updates st.failing at most once per watchInterval, and reports whether it has done so.
 func (st *State) sampleFailures(now time.Time) bool {
 	f := &st.failureSampler
 	if now.Sub(f.sampled).Round(time.Second) < watchInterval {
@@ -47,7 +47,7 @@ func (st *State) sampleFailures(now time.Time) bool {
 	}
 	receivers, linkCount := st.observeReceivers(now)
 	if !st.Shared.Table.Ledger.HasNewFailures() && f.history.Quiet() {
-		return false // the next sample has all successes until then, which can delay a report by one interval
+		return false // the next sample includes all successes until then, which can delay a report by one interval
 	}
 	addresses, failedAttempts := st.observeAddresses()
 	if (failedAttempts != f.failedAttempts || f.receiversFail) && linkCount+st.Shared.Table.Len() <= maxSurveyed {
@@ -100,7 +100,7 @@ func (st *State) observeAddresses() (list []failures.Observation, failedAttempts
 		o := failures.Observation{Subject: failures.Subject{Address: name}, Counts: counts, Receiver: partyOf(last)}
 		if counts.Failed()+c.FailedAttempts > 0 {
 			details := ledger.FailureDetails(name)
-			if details.Routed { // only the receiver's router can tell a failure from a prefetch that is given back
+			if details.Routed { // only the receiver's router can distinguish a failure from a returned prefetch
 				clear(o.Counts[:failures.Attempts])
 			}
 			o.Sender = partyOf(details.Sender)
@@ -117,7 +117,8 @@ func (st *State) observeAddresses() (list []failures.Observation, failedAttempts
 	return list, total.FailedAttempts
 }
 
-// countAttempts fills in the deliveries to all receivers of the addresses, including those that have left.
+// countAttempts fills in, for each address, the number of completed deliveries to all its receivers, including receivers
+// that have left.
 func (st *State) countAttempts(addresses []failures.Observation) {
 	attempts := make(map[string]uint64)
 	for _, row := range st.Traffic() {

@@ -24,7 +24,8 @@ func (c *Connection) byteCount(now time.Time) byteCount {
 	return byteCount{now, c.Driver.BytesIn.Load(), c.Driver.BytesOut.Load()}
 }
 
-// toNeighbor tells whether the peer is a router or a broker. Clients are too many to sample.
+// toNeighbor reports whether the peer is a router or a broker. Only their throughput is sampled, because clients are too
+// many.
 func (c *Connection) toNeighbor() bool { return c.Role != config.RoleNormal }
 
 func newByteHistory(start time.Time) *byteHistory {

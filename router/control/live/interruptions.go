@@ -17,7 +17,8 @@ import (
 const (
 	// restartTime is how long the routers behind one that has shut down cleanly may be out of reach.
 	restartTime = 20 * time.Second
-	// maxInterrupted bounds the peers that are remembered, and maxInterruptions the times for each.
+	// maxInterrupted is the maximum number of peers that are remembered, and maxInterruptions the maximum number of
+	// interruptions for each peer.
 	maxInterrupted   = 1024
 	maxInterruptions = 1000
 )
@@ -25,14 +26,15 @@ const (
 // interruptions remembers how connections to routers and brokers have ended. It is guarded by State.mu.
 type interruptions struct {
 	byPeer  map[string]problems.Interruptions
-	stopped map[string]time.Time // by connector, when its router shut down cleanly
+	stopped map[string]time.Time // by connector name, when the router at its other end shut down cleanly
 
-	routed    map[string]bool // the routers of the last sample
-	departure time.Time       // when one last left cleanly
+	routed    map[string]bool // the IDs of the routers that had a route at the last sample
+	departure time.Time       // when a router last left the mesh cleanly
 }
 
-// note counts an interruption, unless the peer was last known to be up before the previous one: several connections
-// break together, and a stalled one is closed later.
+// note records an interruption of the connection to a peer, which was last known to be working at the time up. It ignores
+// the interruption unless up is after the previous interruption, so that one outage counts once: several connections break
+// together, and a stalled connection is closed later.
 func (h *interruptions) note(peer string, router bool, why string, up, now time.Time) {
 	e, known := h.byPeer[peer]
 	switch {
@@ -60,7 +62,7 @@ func (h *interruptions) expire(now time.Time) {
 	maps.DeleteFunc(h.stopped, func(_ string, t time.Time) bool { return now.Sub(t) >= problems.MaintenanceTime })
 }
 
-// Closed notes why a connection has ended while the router runs. Cause may be nil.
+// Closed records why a connection has ended while the router keeps running. The cause may be nil.
 func (st *State) Closed(c *Connection, cause *transport.CloseCause) {
 	if cause == nil || !cause.Remote {
 		st.Vanished(c)
@@ -119,8 +121,8 @@ func (st *State) sampleMesh(now time.Time) {
 	h.routed = known
 }
 
-// behindRestart reports whether a router was lost a moment ago, just when another one shut down cleanly, which
-// was probably the way to it.
+// behindRestart reports whether a router was lost a moment ago, at about the time when another router shut down cleanly. The
+// route to the lost router then probably led through that router.
 func (st *State) behindRestart(l mesh.Lost, now time.Time) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()

@@ -2,8 +2,8 @@ package live
 
 import "sluice/router/control/config"
 
-// Joining says why the router has not joined a mesh. Once it has returned "", it always does: a
-// router that loses its peers later still serves its own clients.
+// Joining returns the reason why the router has not joined a mesh, or "" if it has or does not need to. Once it has returned
+// "", it keeps doing so, because a router that loses its peers later still serves its own clients.
 func (st *State) Joining() string {
 	switch {
 	case st.joined.Load():
@@ -19,10 +19,12 @@ func (st *State) Joining() string {
 	return ""
 }
 
-// CheckRollout says why a rollout must not proceed past this router. Besides joining, the router must have accepted
-// its own connector self, if that is not empty: nobody else may try its listener until the old routers are gone.
+// CheckRollout returns the reason why a rollout must not proceed past this router, or "". The router must have joined the
+// mesh. If self is not empty, it names a connector that must also have reached the router's own listener. That tests the
+// listener, which other routers might not try until the old routers are gone.
 //
-// That also shows that DNS works. So if no peer's name exists, there is no mesh to join, and the router starts one.
+// Reaching the listener also shows that DNS works. So if none of the other inter-router connectors' host names exists, there
+// is no mesh to join, and the router counts as having started one.
 func (st *State) CheckRollout(self string) string {
 	if self == "" {
 		return st.Joining()

@@ -3,20 +3,21 @@ package live
 import "time"
 
 const (
-	// rationedPart divides the limit to give what rationed routers must hold before a receiver is blamed for that.
+	// A router is rationed while this router withholds its session window for lack of memory. A receiver is blamed for that
+	// only if the rationed routers hold at least 1/rationedPart of the memory limit.
 	rationedPart = 4
-	// stoppedAfter is how long a receiver must have taken less than stoppedBytes to have stopped.
+	// A receiver counts as stopped if less than stoppedBytes have been written to it for stoppedAfter.
 	stoppedAfter = 5 * time.Second
 	stoppedBytes = 16 << 10
-	// rationPatience is how long routers are rationed for a receiver that takes some messages.
+	// rationPatience is how long routers may be rationed because of a receiver that is slow but has not stopped.
 	rationPatience = 30 * time.Second
 )
 
-// rationing is what the router's sweep remembers while other routers are rationed.
+// rationing is the state that the router's sweep keeps while other routers are rationed.
 type rationing struct {
-	since time.Time // zero while none is
+	since time.Time // when rationing began; zero while no router is rationed
 
-	suspect *Connection // the receiver for which the most waits
+	suspect *Connection // the client for which the most bytes wait
 	taken   uint64      // bytes that had been written to it at takenAt
 	takenAt time.Time
 }
@@ -29,7 +30,7 @@ func (r *rationing) note(rationed bool, now time.Time) {
 	}
 }
 
-// blames reports whether c has stopped, or has had its time.
+// blames reports whether c has stopped taking messages, or routers have been rationed for rationPatience.
 func (r *rationing) blames(c *Connection, now time.Time) bool {
 	if taken := c.Driver.BytesOut.Load(); c != r.suspect || taken-r.taken >= stoppedBytes {
 		r.suspect, r.taken, r.takenAt = c, taken, now
@@ -37,11 +38,11 @@ func (r *rationing) blames(c *Connection, now time.Time) bool {
 	return now.Sub(r.takenAt) >= stoppedAfter || !r.since.IsZero() && now.Sub(r.since) >= rationPatience
 }
 
-// Rationed are the connections of routers that wait for a session window, because there is no memory for it.
+// Rationed returns the connections of the routers whose session window is withheld because there is no memory for it.
 func (st *State) Rationed() (list []*Connection) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	for c := range st.throughput { // which has no clients
+	for c := range st.throughput { // this map has the routers and brokers, but no clients
 		if c.Role.BetweenRouters() && c.Driver.Conn().Withholding() {
 			list = append(list, c)
 		}
@@ -49,8 +50,9 @@ func (st *State) Rationed() (list []*Connection) {
 	return list
 }
 
-// Blockers returns the client for which much of what the rationed routers have sent waits, if it has to go: it
-// holds up the messages of all their clients.
+// Blockers returns the client that must be closed to end the rationing of routers, if there is one. That is a stalled client
+// for which a large part of the rationed routers' bytes wait, and which rationing.blames. Such a client holds up the
+// messages of all clients of those routers.
 func (st *State) Blockers() []*Connection {
 	var held int64
 	for _, c := range st.Rationed() {

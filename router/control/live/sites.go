@@ -5,7 +5,8 @@ import (
 	"sluice/router/control/internal/problems"
 )
 
-// trackSites compares the sites of "sluice mesh" with the routes. It is called with looking held.
+// trackSites adds the sites of "sluice mesh" to the snapshot, noting which of them are reachable and since when the others
+// are not. It is called with State.looking held.
 func (v *survey) trackSites(ids []string) {
 	if v.Network == nil || len(ids) == 0 || v.s.Revoked {
 		return

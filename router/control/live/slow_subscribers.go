@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// A subscriber with credit to spare is behind if it has more than minUnsettled messages, and needs longer than
-	// maxDelay for them. One that acknowledges in batches catches up with each batch.
+	// A subscriber with credit to spare is behind if it has more than minUnsettled unsettled messages, and would need longer
+	// than maxDelay to finish them. A subscriber that acknowledges in batches catches up with each batch.
 	minUnsettled = 8
 	maxDelay     = 5 * time.Second
 )
@@ -24,23 +24,24 @@ const (
 // maxGap is how long a worker can count as behind while no sample finds it so.
 const maxGap = 2500 * time.Millisecond
 
-// A pace follows a subscriber or worker while each sample finds it behind.
+// A pace tracks the progress of a subscriber or worker for as long as the samples find it behind. It is guarded by
+// State.looking.
 type pace struct {
 	address *forward.Address
 	backlog forward.Backlog // at the last sample
-	topic   string          // the last one that is known
+	topic   string          // the last known topic of its backlog
 	since   time.Time
 	sampled time.Time
 	moved   time.Time     // when it last finished a message; zero if it has not
-	grew    time.Time     // when more messages waited than before
+	grew    time.Time     // when the number of waiting messages last grew
 	rate    float64       // messages a second, smoothed
-	worked  time.Duration // the samples in which it finished messages while others waited
+	worked  time.Duration // the total time in which it finished messages while others waited
 
 	lastBehind time.Time
-	reported   bool // as a slow worker
+	reported   bool // it has been reported as a slow worker of a queue
 }
 
-// sample returns the rate since the last one.
+// sample records a new backlog, and returns the messages per second that the receiver has finished since the last sample.
 func (p *pace) sample(b forward.Backlog, now time.Time) float64 {
 	rate := float64(b.Done-p.backlog.Done) / max(now.Sub(p.sampled), time.Millisecond).Seconds()
 	if p.moved.IsZero() {
@@ -59,7 +60,8 @@ func (p *pace) sample(b forward.Backlog, now time.Time) float64 {
 	return rate
 }
 
-// isBehind judges one sample. A worker may run many jobs at once, so their age counts, and not its rate.
+// isBehind reports whether one sample shows a receiver to be behind. A worker may run many jobs at once, so it is judged by
+// the age of its jobs, and not by its rate.
 func (st *State) isBehind(a *forward.Address, b forward.Backlog, rate float64) bool {
 	switch {
 	case b.Waiting > 0:
@@ -73,13 +75,13 @@ func (st *State) isBehind(a *forward.Address, b forward.Backlog, rate float64) b
 	return k != nil && k.tally.Stuck > minUnsettled && st.seen.looked.Sub(clock.Time(k.tally.Oldest)) >= k.jobTime
 }
 
-// isQueue reports whether the receivers of an address compete for its messages, and are no subscription.
+// isQueue reports whether the receivers of an address compete for its messages, and the address is not a subscription.
 func isQueue(a *forward.Address) bool {
 	_, subscription := measure.SubscriptionSource(a.Key)
 	return !subscription && a.Distribution != forward.Multicast
 }
 
-// samplePaces is called about once a second, with looking held.
+// samplePaces updates the paces of the clients that are behind. It is called about once a second, with State.looking held.
 func (st *State) samplePaces(now time.Time) {
 	behind := make(map[transport.Link]*pace)
 	st.Shared.Table.Active(func(a *forward.Address) {
@@ -109,8 +111,8 @@ func (st *State) samplePaces(now time.Time) {
 	st.paces = behind
 }
 
-// continues reports whether a pace outlasts a sample that has not found its receiver behind. Between two jobs from
-// another router, a worker has credit for a round trip.
+// continues reports whether to keep a pace although the current sample has not found its receiver behind. Such gaps are
+// normal: between two jobs from another router, a worker has unused credit for one round trip.
 func (p *pace) continues(now time.Time) bool {
 	if now.Sub(p.lastBehind) >= maxGap {
 		return false
@@ -118,15 +120,16 @@ func (p *pace) continues(now time.Time) bool {
 	return p.reported || p.address.Distribution != forward.Multicast && p.address.View().Wanted > 0
 }
 
-// isSlow reports whether the receiver makes progress, and has been behind for age. Messages may wait for longer behind
-// a long job, and so may one burst, but not a backlog of short jobs that keeps growing.
+// isSlow reports whether the receiver makes progress, but has been behind for the duration age. If the address allows a
+// longer time for a job, that time applies instead, so that one long job or one burst is not reported. A backlog that keeps
+// growing while jobs are being finished is still reported after age.
 func (p *pace) isSlow(age time.Duration, now time.Time) bool {
 	limit := max(age, jobTime(p.address))
 	growing := p.worked >= age && p.grew.Sub(p.since) >= age
 	return now.Sub(p.moved) <= limit && (p.sampled.Sub(p.since) >= limit || growing)
 }
 
-// slowSubscribers is called with looking held.
+// slowSubscribers adds the slow subscribers and workers to the snapshot. It is called with State.looking held.
 func (v *survey) slowSubscribers() {
 	for _, p := range v.paces {
 		if v.s.StuckAfter == 0 || !p.isSlow(v.s.StuckAfter, v.s.Now) {
@@ -138,7 +141,7 @@ func (v *survey) slowSubscribers() {
 		}
 		queue := isQueue(a)
 		if queue && (c.Role == config.RoleRouteContainer || publicName(a.Key) == "") {
-			continue // brokers and requesters are no workers
+			continue // brokers and the receivers of replies are not workers
 		}
 		p.reported = queue
 		v.s.SlowSubscribers = append(v.s.SlowSubscribers, problems.SlowSubscriber{

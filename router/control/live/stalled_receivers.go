@@ -11,7 +11,7 @@ import (
 	"sluice/router/forward"
 )
 
-// A stalledReceiver is a connection for which messages wait in memory, whoever has sent them.
+// A stalledReceiver is a connection for which messages wait in memory, with the size of these messages from all senders.
 type stalledReceiver struct {
 	*Connection
 	bytes int64
@@ -20,7 +20,8 @@ type stalledReceiver struct {
 // stalledAfter is how long a message must have waited for its receiver to count as stalled.
 const stalledAfter = time.Second
 
-// stalledReceivers lists them, those first for which the most waits. Senders are the connections that wait for memory.
+// stalledReceivers lists the stalled receivers, ordered by decreasing number of waiting bytes. The argument senders has the
+// connections that wait for memory; the bytes that wait in their sessions count too.
 func (st *State) stalledReceivers(senders []*Connection) []stalledReceiver {
 	inSessions := map[string]int64{}
 	for _, c := range senders {
@@ -38,7 +39,7 @@ func (st *State) stalledReceivers(senders []*Connection) []stalledReceiver {
 	return st.rankStalled(waiting)
 }
 
-// stalledReceiversOf lists those that get the messages of one address.
+// stalledReceiversOf lists the stalled receivers that get the messages of one address.
 func (st *State) stalledReceiversOf(a *forward.Address) []stalledReceiver {
 	waiting, before := map[*transport.Conn]int64{}, clock.Now()-int64(stalledAfter)
 	for _, to := range append([]*forward.Address{a}, a.FanOut()...) {
@@ -57,7 +58,8 @@ func (st *State) rankStalled(waiting map[*transport.Conn]int64) (list []stalledR
 	return list
 }
 
-// slowestOf names the stalled receivers for which the most waits.
+// slowestOf names the first few stalled receivers of a sorted list, leaving out receivers for which far fewer bytes wait
+// than for the first.
 func slowestOf(list []stalledReceiver) (names []string) {
 	for _, r := range list[:min(len(list), maxPeers)] {
 		if r.bytes >= list[0].bytes/minorPart {
@@ -67,11 +69,13 @@ func slowestOf(list []stalledReceiver) (names []string) {
 	return names
 }
 
-// minorPart divides the bytes of the heaviest connection to give the least that makes another one a cause too.
+// A connection counts as a further cause of a shortage if it has at least 1/minorPart of the bytes of the heaviest
+// connection.
 const minorPart = 4
 
-// culprit returns the client whose end frees the most memory, and how much that is. A receiver for which messages wait goes
-// before those who have sent them. Routers are never closed: they are throttled, and carry the traffic of others.
+// culprit returns the client whose closing would free the most memory, and that amount in bytes. A receiver for which
+// messages wait is preferred to the senders of these messages. It does not return a router: routers are throttled instead,
+// because they carry the traffic of other clients.
 func (st *State) culprit(waiting []*Connection) (c *Connection, bytes int64) {
 	var heaviest int64
 	for _, each := range waiting {
@@ -86,7 +90,8 @@ func (st *State) culprit(waiting []*Connection) (c *Connection, bytes int64) {
 	return c, bytes
 }
 
-// stalledClient returns the client for whose stalled receivers the most waits, if that is at least so many bytes.
+// stalledClient returns the stalled receiver for which the most bytes wait, leaving out routers. It returns false if fewer
+// than least bytes wait for it.
 func (st *State) stalledClient(senders []*Connection, least int64) (stalledReceiver, bool) {
 	for _, r := range st.stalledReceivers(senders) {
 		if !r.Role.BetweenRouters() && r.bytes >= least {

@@ -8,7 +8,7 @@ import (
 	"sluice/links"
 )
 
-// The values of links.StreamWait.Cause that are told apart here.
+// The values of links.StreamWait.Cause that this package distinguishes.
 const (
 	streamSender    = "sender"
 	streamGathering = "gathering"
@@ -19,11 +19,11 @@ const (
 	streamMemory    = "memory"
 )
 
-// A streamWait is a links.StreamWait, completed with what is known of other links.
+// A streamWait is a links.StreamWait, completed with information about other links.
 type streamWait struct {
 	cause string
 	key   string      // of the address
-	peer  *Connection // that it waits for; nil if there is no single one
+	peer  *Connection // the connection that the message waits for; nil if there is no single such connection
 }
 
 // streamStalled reports whether the link's incomplete message has made no progress for stuckAfter.
@@ -31,7 +31,7 @@ func (k *knownLink) streamStalled(now time.Time) bool {
 	return k.stream.Since != 0 && now.Sub(clock.Time(k.stream.Since)) >= stuckAfter
 }
 
-// streamWaitOf is called with looking held.
+// streamWaitOf returns the reason why the link's incomplete message waits. It is called with State.looking held.
 func (st *State) streamWaitOf(k *knownLink) streamWait {
 	w := streamWait{cause: k.stream.Cause, key: cmp.Or(keyAt(k.stream.At), k.key())}
 	if out := k.stream.Link; out != nil {
@@ -44,7 +44,7 @@ func (st *State) streamWaitOf(k *knownLink) streamWait {
 			w.cause, w.peer = streamMemory, nil
 		}
 	case w.cause != streamReceiver || out == nil:
-	case out.stream.Cause != "": // that link has written all there is of another message
+	case out.stream.Cause != "": // the outgoing link waits for the rest of another message
 		w.cause, w.peer = streamEarlier, nil
 	case out.waits == forCredit:
 		w.cause = streamCredit
@@ -52,7 +52,8 @@ func (st *State) streamWaitOf(k *knownLink) streamWait {
 	return w
 }
 
-// connectionOf is called with looking held. The link may have no record, and need not be attached yet.
+// connectionOf returns the connection of an outgoing link, or nil if the last scan did not see that connection. The link may
+// have no record, and need not be attached yet. It is called with State.looking held.
 func (st *State) connectionOf(s *links.Sender) *Connection {
 	if k := st.seen.links[s]; k != nil {
 		return k.conn

@@ -9,7 +9,7 @@ type Flow struct {
 
 	RTT           time.Duration // without queueing; 0 if unknown
 	ReceiveWindow int64         // bytes
-	Bottleneck    string        // see transport.Bottleneck
+	Bottleneck    string        // a transport.Bottleneck as text
 	// RateIn and RateOut are bytes per second. They are not measured for clients.
 	RateIn, RateOut float64
 }

@@ -22,9 +22,11 @@ type Refusal struct {
 	Vhost   string // of a tenant
 	Address string // of a link or message
 	Rule    string // a setting, a group of the policy or an error condition
-	// AtLogin says that the peer was not admitted because of who it is. That is a problem of the kind RefusedLogin.
+	// AtLogin says that the peer was not admitted because of its identity. Such refusals are reported as problems of the
+	// kind RefusedLogin.
 	AtLogin bool
-	// Others says that this is the sum of refusals that are no longer told apart by the fields that are empty.
+	// Others says that this is a summary of refusals that are no longer listed individually. The fields in which they could
+	// differ are empty.
 	Others bool
 
 	Container, Reason string // the last time

@@ -5,7 +5,7 @@ import "sluice/router/internal/addressing/subscription"
 // A Subscription is a shared subscription, or one local receiver that has a
 // filter or receives from a topic or wildcard.
 type Subscription struct {
-	ID        string // the same for as long as it lasts
+	ID        string // constant for the lifetime of the subscription
 	Kind      string // address, wildcard or shared
 	Key       string // of its address
 	Address   string // or pattern
@@ -37,8 +37,8 @@ func SubscriptionSource(key string) (source string, ok bool) {
 	return source + spec.Source(), true
 }
 
-// Subscribes reports whether the receivers at the address with a key subscribe to a topic. If topic is a pattern, only
-// subscriptions to that pattern do.
+// Subscribes reports whether the receivers at the address with this key subscribe to topic. If topic is a pattern, only a
+// subscription to that same pattern counts.
 func Subscribes(key, topic string) bool {
 	spec, hidden := subscription.ParseKey(key)
 	if !hidden {

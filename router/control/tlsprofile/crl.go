@@ -34,7 +34,7 @@ type crl struct {
 	scope       crlScope
 	delta       bool
 	unsupported error    // why the list cannot vouch for a certificate
-	signatures  sync.Map // public key of a verified CA → bool; hashing a large list is slow
+	signatures  sync.Map // a CA's public key → whether it has signed the list; hashing a large list is slow
 }
 
 // crlScope is the issuing distribution point extension, which limits what a CRL covers.

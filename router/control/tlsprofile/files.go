@@ -24,8 +24,8 @@ var (
 	hashedCRL  = regexp.MustCompile(`^[0-9a-f]{8}\.r\d+$`)
 )
 
-// expand returns path itself, or the hashed entries of the directory at path. It warns about other
-// files in which contents finds something that the hashed ones lack.
+// expand returns path itself if it is not a directory, and otherwise the directory's entries that have hashed names. It
+// warns about any other file there that has a certificate or CRL, as found by contents, which the hashed entries lack.
 func (l *loader) expand(attribute, path string, hashed *regexp.Regexp, contents derReader) (paths []string) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return []string{path}

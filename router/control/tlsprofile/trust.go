@@ -14,7 +14,7 @@ import (
 //
 // A certificate whose issuer is also in caCertFile is an intermediate, not a trust anchor. Otherwise
 // a chain could end there, and escape its issuer's CRL, expiry and constraints. Only its own trust
-// settings can make it one.
+// settings can make it an anchor.
 type trust struct {
 	list             []*x509.Certificate // caCertFile
 	all              *x509.CertPool      // the same, as roots for servers

@@ -23,7 +23,8 @@ var (
 	anyPurpose = asn1.ObjectIdentifier{2, 5, 29, 37, 0}
 )
 
-// A trustLevel is what the settings of a certificate say of one purpose. Of two copies, the higher level counts.
+// A trustLevel is the trust that a certificate's settings give it for one purpose. If the file has two copies of a
+// certificate, the higher level counts.
 type trustLevel uint8
 
 const (
@@ -40,7 +41,7 @@ type trustSettings struct {
 	KeyID  []byte                  `asn1:"optional"`
 	Other  []asn1.RawValue         `asn1:"optional,tag:1"`
 
-	Unknown asn1.RawValue `asn1:"optional"` // package asn1 would skip it
+	Unknown asn1.RawValue `asn1:"optional"` // catches a further element, which package asn1 would skip
 }
 
 // level follows OpenSSL: a rejection comes first, and a list of trusted purposes rejects all others.
@@ -88,7 +89,8 @@ type verifier struct {
 	intermediates []*x509.Certificate
 }
 
-// newVerifier sorts certs. issued has those whose issuer is among them.
+// newVerifier divides certs into anchors and intermediates. The map issued marks the certificates whose issuer is also in
+// certs.
 func newVerifier(usage x509.ExtKeyUsage, certs []*x509.Certificate, issued map[*x509.Certificate]bool, levels map[string]trustLevel, used usedKeys) verifier {
 	v := verifier{usage: usage, levels: levels, all: x509.NewCertPool(), anchors: x509.NewCertPool()}
 	for _, c := range certs {
@@ -109,7 +111,8 @@ func newVerifier(usage x509.ExtKeyUsage, certs []*x509.Certificate, issued map[*
 	return v
 }
 
-// chains returns those from a certificate to an anchor. sent are the other certificates of the peer.
+// chains returns the chains that lead from c to an anchor. The argument sent has the other certificates that the peer has
+// sent.
 func (v *verifier) chains(c *x509.Certificate, sent []*x509.Certificate) ([][]*x509.Certificate, error) {
 	opts := x509.VerifyOptions{Roots: v.anchors, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{v.usage}}
 	for _, c := range slices.Concat(v.intermediates, sent) {

@@ -1,3 +1,3 @@
-// Package failedjobs gives work queues what they need of their router for the jobs that end without being done: the
-// dead-letter address within the job's tenant, a problem, and a line in the log.
+// Package failedjobs handles the jobs that a work queue gives up. It finds the dead-letter address within the job's tenant,
+// counts the jobs so that they are reported as a problem, and logs them.
 package failedjobs

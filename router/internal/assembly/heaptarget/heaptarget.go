@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	// smallHeap is the size up to which the heap may grow to three times of what is in use before it is collected, and not
-	// just to twice: that is a few MiB, and a router that has just started has other things to do.
+	// smallHeap is the live size below which the heap may triple before it is collected, rather than double. That costs
+	// little memory, and saves a router that has just started from frequent collections.
 	smallHeap        = 16 << 20 // bytes
 	smallHeapPercent = 200
-	// largeHeap is the size from which the heap may grow by half only, if most of it are messages. The collector does
-	// not look into them, so that they cost it little, however often it comes.
+	// largeHeap is the live size above which the heap may grow by only half, if most of it is messages. The collector does
+	// not scan messages, so frequent collections cost little.
 	largeHeap        = 64 << 20 // bytes
 	largeHeapPercent = 50
 	usualHeapPercent = 100
@@ -25,11 +25,11 @@ const (
 // tenfold within a second.
 type tuner struct {
 	live    func() (bytes int64, collections uint64)
-	percent int // that it has set; 0 before the first collection
+	percent int // the GC percentage that was last set; 0 before the first collection
 	stopped atomic.Bool
 }
 
-// Tune starts a tuner, unless the user has set GOGC. Live measures the heap.
+// Tune starts a tuner, unless the user has set GOGC. The function live measures the live heap.
 func Tune(live func() (bytes int64, collections uint64)) (stop func()) {
 	t := &tuner{live: live}
 	if os.Getenv("GOGC") == "" {
@@ -54,8 +54,8 @@ func (t *tuner) collected() {
 	t.awaitCollection()
 }
 
-// heapPercent is by how much the heap may grow until it is collected, while so much is in use, and
-// so much of it by messages.
+// heapPercent returns the percentage by which the heap may grow until the next collection, given the live bytes and the
+// bytes in message buffers.
 func heapPercent(live, messages int64) int {
 	switch {
 	case live < smallHeap:

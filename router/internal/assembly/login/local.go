@@ -43,14 +43,15 @@ type Passwords struct {
 	Queue *auth.Queue
 }
 
-// A passwordCheck is Passwords with the mesh's users of the moment.
+// A passwordCheck applies Passwords to one login, with the mesh's users as they were when the mechanisms were offered.
 type passwordCheck struct {
 	*Login
 	file *auth.Users
 	mesh *MeshUsers
 }
 
-// usersFor returns the users that decide about a name. The file comes first: it is the site's own.
+// usersFor returns the set of users against which a name is checked. The users file takes precedence over the mesh's users,
+// because it is the site's own.
 func (c passwordCheck) usersFor(name string) *auth.Users {
 	if c.file == nil || c.mesh != nil && has(c.mesh.users, name) && !has(c.file, name) {
 		return c.mesh.users
@@ -63,15 +64,16 @@ func has(users *auth.Users, name string) bool {
 	return exists
 }
 
-// offers reports whether to offer a mechanism of SCRAM. Where the mesh's users can fall back on PLAIN, the file decides,
-// because clients prefer SCRAM even if their user has no keys for it.
+// offers reports whether to offer a SCRAM mechanism. If the listener has both a users file and the mesh's users, and the
+// latter can fall back on PLAIN, only the file decides. The reason is that clients prefer SCRAM even if their user has no
+// keys for it.
 func (c passwordCheck) offers(mechanism string) bool {
 	switch {
 	case !c.Listener.Allows(mechanism):
 		return false
 	case c.file != nil && c.file.Offers(mechanism, slices.Contains(c.Listener.SASLMechanisms, mechanism)):
 		return true
-	case c.mesh == nil || mechanism == "SCRAM-SHA-1": // for which nothing makes keys
+	case c.mesh == nil || mechanism == "SCRAM-SHA-1": // the mesh's users have no keys for SCRAM-SHA-1
 		return false
 	}
 	return c.file == nil || !c.Listener.Allows(sasl.MechanismPlain)

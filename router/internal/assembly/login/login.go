@@ -20,8 +20,7 @@ type Method interface {
 	offer(l *Login, mechs []sasl.ServerMechanism) []sasl.ServerMechanism
 }
 
-// A Login is the authentication of one client. The zero Login is that of a connector, which
-// authenticates nobody.
+// A Login is the authentication of one client. A connector's connection has the zero Login, which does no authentication.
 type Login struct {
 	Listener *config.Listener
 	Methods  []Method
@@ -29,20 +28,20 @@ type Login struct {
 	TLS      *tls.ConnectionState // nil for none
 	Began    time.Time
 
-	// Reason says why a token or a password was refused, if the log should know more than the client.
+	// Reason says why a token or a password was refused, if the log should give more detail than the client gets.
 	Reason string
 
 	tried string      // the user of a failed attempt
-	needs string      // what the client lacks for a configured mechanism
-	visit *auth.Visit // nil unless a service decides
+	needs string      // the prerequisite of a configured mechanism that the client lacks
+	visit *auth.Visit // the login at an authentication service; nil unless such a service decides
 
 	passwordUser atomic.Pointer[string]
 	meshUser     atomic.Pointer[meshLogin]
 
 	// Guarded by the connection's lock.
 	state      tokenState
-	token      oauth.Identity // the newest; zero unless the client logged in with one
-	longest    oauth.Identity // the one that expires last
+	token      oauth.Identity // of the newest token; zero unless the client has logged in with a token
+	longest    oauth.Identity // of the token that expires last
 	expiry     *time.Timer
 	onDeadline func()
 }
@@ -61,7 +60,7 @@ func (l *Login) SASL() *sasl.Server {
 	return s
 }
 
-// Granted returns what an identity provider or service has said about the user.
+// Granted returns the groups and addresses that an identity provider or authentication service has granted to the user.
 func (l *Login) Granted() (groups []string, addresses *access.Grant) {
 	if l.visit != nil {
 		return l.visit.Granted.Groups, l.visit.Granted.Addresses

@@ -13,7 +13,7 @@ var (
 	// ErrMeshUserRemoved and ErrMeshPassword end the connections of a mesh's user.
 	ErrMeshUserRemoved = amqp.Errorf(amqp.CondUnauthorizedAccess, "the user is no longer in the mesh's configuration")
 	ErrMeshPassword    = amqp.Errorf(amqp.CondUnauthorizedAccess, "the user's password has changed")
-	// ErrNoMeshClients ends them when their listener has changed.
+	// ErrNoMeshClients ends the connections of a mesh's user when their listener no longer has meshClients.
 	ErrNoMeshClients = amqp.Errorf(amqp.CondUnauthorizedAccess, "the listener no longer has meshClients")
 )
 
@@ -24,7 +24,8 @@ type MeshUsers struct {
 	site     string
 }
 
-// NewMeshUsers returns the users that a site knows. At an edge site that is not marked for them, there are names but no verifiers.
+// NewMeshUsers returns the mesh's users as a site knows them. An edge site that is not given the users' passwords has their
+// names, but nil verifiers.
 func NewMeshUsers(site string, names []string, verifiers []byte) (*MeshUsers, error) {
 	users, err := auth.ParseUsers(verifiers)
 	if err != nil {

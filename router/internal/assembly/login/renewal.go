@@ -11,7 +11,7 @@ import (
 	"sluice/router/control/oauth"
 )
 
-// tokenState says what put-token means for an open connection. The methods in this file are called
+// tokenState determines the effect of put-token for an open connection. The methods in this file are called
 // under the connection's lock.
 //
 //	state     Put                     Expire
@@ -75,7 +75,8 @@ func (l *Login) Expire() (groups []string, valid bool) {
 	return nil, false
 }
 
-// Closed refuses tokens that are still being verified.
+// Closed is called when the connection closes. It stops the timer, and makes Put refuse any token that is still being
+// verified.
 func (l *Login) Closed() {
 	if l.state = tokenEnded; l.expiry != nil {
 		l.expiry.Stop()

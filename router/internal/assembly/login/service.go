@@ -22,7 +22,8 @@ import (
 // Service delegates logins to an authServicePlugin, in place of all other methods.
 type Service struct{ *auth.Service }
 
-// NewService returns a Service that connects when somebody logs in. p is nil without TLS.
+// NewService returns a Service that connects to the authentication service when a client logs in. The profile p is nil
+// without TLS.
 func NewService(cfg config.AuthService, p *tlsprofile.Profile, sockets listen.Sockets, routerID, version string) Service {
 	s := Service{auth.NewService(cfg.Name)}
 	s.Realm, s.UseGroups = cfg.Realm, cfg.UseGroups
@@ -47,8 +48,8 @@ func NewService(cfg config.AuthService, p *tlsprofile.Profile, sockets listen.So
 	return s
 }
 
-// offer begins the login at the service. If that does not answer, the client learns it before its
-// handshake times out.
+// offer begins the login at the service. The service gets four fifths of the handshake timeout, so that the client learns of
+// a failure before its handshake times out.
 func (s Service) offer(l *Login, _ []sasl.ServerMechanism) []sasl.ServerMechanism {
 	timeout := cmp.Or(l.Listener.HandshakeTimeout, driver.DefaultHandshakeTimeout)
 	v := auth.Visitor{From: l.From, Until: l.Began.Add(timeout * 4 / 5), Allows: l.Listener.Allows, Otherwise: l.Listener.SASLMechanisms}

@@ -17,7 +17,8 @@ import (
 	"sluice/router/internal/operations/reattach"
 )
 
-// A Router is the parts of a router that a document concerns. It implements enroll.Configurable.
+// A Router holds the parts of a router that a mesh configuration (an enroll.Document) affects. It implements
+// enroll.Configurable.
 type Router struct {
 	Store    *store.Store
 	State    *live.State
@@ -26,7 +27,7 @@ type Router struct {
 	Log      zerolog.Logger
 }
 
-// Managed tells what "sluice check --diff" asks management for.
+// Managed provides the facts about the running configuration that "sluice check --diff" gets from management.
 type Managed interface {
 	Configs() (file, running *config.Config)
 	Changes() []string
@@ -34,8 +35,9 @@ type Managed interface {
 	LoginsJSON() ([]byte, error)
 }
 
-// Complete returns c with the mesh configuration that it must run with. Last is in force, or nil at start-up.
-// A reload never goes back to an older version, even if c was read before the one in force arrived.
+// Complete returns c merged with the mesh configuration that it must run with. The argument last is the configuration in
+// force, or nil at start-up. A reload does not go back to an older version of the mesh configuration, even if c was read
+// before the version in force arrived.
 func Complete(c, last *config.Config) (*config.Config, error) {
 	var problems config.Problems
 	inForce := last != nil && last.Mesh != nil && last.MeshDir() == c.MeshDir()
@@ -48,7 +50,7 @@ func Complete(c, last *config.Config) (*config.Config, error) {
 	return c, problems.Err()
 }
 
-// merge returns the files that were last loaded, with a document.
+// merge returns the configuration that was last loaded, with the document d as its mesh configuration.
 func merge(last *config.Config, dir enroll.Dir, d *enroll.Document) (*config.Config, error) {
 	if last.MeshDir() != string(dir) {
 		return nil, fmt.Errorf("a router takes the configuration of one mesh only, that of the first sslProfile with a meshDir in its files, and that is not %s", dir)
@@ -83,7 +85,8 @@ func (r *Router) ApplyDocument(dir enroll.Dir, d *enroll.Document) error {
 	return err
 }
 
-// logNewWarnings logs what a document has made doubtful in the site's own files.
+// logNewWarnings logs the warnings about the site's own files that a new document has caused, which are the ones not in
+// known.
 func (r *Router) logNewWarnings(warnings, known config.Problems) {
 	logged := make(map[string]bool, len(known))
 	for _, p := range known {
@@ -98,6 +101,6 @@ func (r *Router) logNewWarnings(warnings, known config.Problems) {
 
 // StaleAddresses implements enroll.Configurable.
 func (r *Router) StaleAddresses() []string {
-	names, _ := r.Reattach.Pending() // which fails only at shutdown
+	names, _ := r.Reattach.Pending() // Pending fails only at shutdown
 	return names
 }

@@ -11,7 +11,8 @@ import (
 	"sluice/router/control/policy"
 )
 
-// groupEffects details the change of a vhost. It returns nil for any other effect.
+// groupEffects lists the groups that are added, changed or removed, if e is the change of a vhost. It returns nil for any
+// other effect.
 func groupEffects(e entities.Effect, running, next *config.Config) (effects []enroll.Effect) {
 	if e.Sign != "~" || !strings.HasPrefix(e.What, "vhost ") {
 		return nil
@@ -33,13 +34,14 @@ func groupEffects(e entities.Effect, running, next *config.Config) (effects []en
 	return effects
 }
 
-// userWarnings compares the policy with the mesh's users and clients, at a router where those can log in.
+// userWarnings warns of users and clients of the mesh that are in no group of the policy, and of listed names that the mesh
+// does not know. It returns nil unless the policy is enabled and a listener has meshClients.
 func userWarnings(dir enroll.Dir, c *config.Config) (warnings []string) {
 	members, _, err := dir.List()
 	if err != nil || !c.Policy.Enabled || !slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return l.MeshClients }) {
 		return nil
 	}
-	kinds := map[string]string{policy.Anonymous: "", config.AnyUser: ""} // "" needs no group
+	kinds := map[string]string{policy.Anonymous: "", config.AnyUser: ""} // names of kind "" need no group
 	for _, m := range members {
 		if kinds[m.Name] = ""; m.Role == enroll.Client && m.State == "joined" {
 			kinds[m.Name] = "client"

@@ -10,8 +10,9 @@ import (
 	"sluice/router/control/policy"
 )
 
-// lockedOutEdges names the edge sites that could connect here and that next would refuse, except those among closed.
-// They are offline or use another uplink, and nobody would notice until they need this one.
+// lockedOutEdges lists the edge sites that the running policy admits here and that next would refuse, leaving out the
+// connected sites in closed. These sites are offline or use another uplink, so the change would go unnoticed until they need
+// this router.
 func lockedOutEdges(dir enroll.Dir, running, next *config.Config, closed []entities.Effect) (effects []entities.Effect) {
 	before, err1 := policy.NewRules(running.Policy, running.Vhosts)
 	after, err2 := policy.NewRules(next.Policy, next.Vhosts)
@@ -45,7 +46,8 @@ func edgeSites(dir enroll.Dir, c *config.Config) (edges []enroll.Site, vhost str
 	return slices.DeleteFunc(sites, func(s enroll.Site) bool { return s.Role != enroll.Edge }), vhost
 }
 
-// noGroup says why no group has a caller, or "". It ignores remoteHosts, since the caller's address is not known.
+// noGroup returns the reason why the policy assigns a caller to no group, or "". It ignores remoteHosts, since the caller's
+// address is not known.
 func noGroup(rules *policy.Rules, c policy.Caller) string {
 	if d := rules.Decide(c); rules.Enabled() && d.Group == "" {
 		return d.Refused

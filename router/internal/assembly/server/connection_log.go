@@ -12,21 +12,21 @@ import (
 	"sluice/router/control/logging"
 )
 
-// logEnd writes the one line that says what a connection did and why it ended. A
-// peer that never sent a frame is a probe or a port scan, and not worth a line.
+// logEnd logs one line that says what a connection did and why it ended, and returns the error that ended it. A peer that
+// never sent a frame is normally a probe or a port scan, and is logged at debug level.
 func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) error {
-	event := func() *zerolog.Event { // only one that is used counts
+	event := func() *zerolog.Event { // a function, because creating an event counts against the throttle
 		switch {
 		case !c.Opened || c.looks:
 			return c.Log.Debug()
-		case c.Role.BetweenRouters() && s.Ready() && c.Handler.Container != s.cfg.ID: // another router is missed
+		case c.Role.BetweenRouters() && s.Ready() && c.Handler.Container != s.cfg.ID: // the loss of another router deserves a warning
 			return c.Log.Warn()
 		}
 		log := c.lines(s, "Connection Closed")
 		return log.Info()
 	}
 	switch {
-	case errors.Is(err, io.EOF) && !c.Opened && c.login.Reason != "": // the client knows already
+	case errors.Is(err, io.EOF) && !c.Opened && c.login.Reason != "": // the client has left after its login was refused
 		log := c.Log.Sample(s.logs.Throttle(logging.Server, "authentication failed"))
 		c.account(log.Warn()).Str("tried", c.login.Tried()).Str("because", c.login.Reason).Msg("Connection Closed: authentication failed")
 		return err
@@ -49,17 +49,17 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 		switch {
 		case cause.Err.Condition == amqp.CondUnauthorizedAccess:
 			kind = "authentication failed"
-		case cause.Err.Condition == amqp.CondInternalError && !c.Opened: // as transport ends a login that could not be checked
+		case cause.Err.Condition == amqp.CondInternalError && !c.Opened: // the login could not be checked
 			kind = loginPutOff
 		}
 		log := c.Log
-		if c.Connector == nil || c.pooled { // which have pauses, and times when they are quiet
+		if c.Connector == nil || c.pooled { // a connector's primary connection is limited by its retry pauses and Connector.Quiet
 			log = c.Log.Sample(s.logs.Throttle(logging.Server, kind))
 		}
 		switch {
-		case cause.Err == errTokenExpired: // as the client has known it would
+		case cause.Err == errTokenExpired: // no warning, since the client knew when its token would expire
 		case cause.Err.Condition == amqp.CondConnectionForced && !cause.Remote && err == nil, c.Role.BetweenRouters() && isShutdown(cause.Err):
-			// On our own account, or the clean shutdown of another router.
+			// This router has closed the connection of its own accord, or another router has shut down cleanly.
 			log = c.lines(s, "Connection Closed")
 			event = func() *zerolog.Event { return log.Info() }
 		case c.Driver.Conn().FramesIn > 0 || cause.Err.Condition == amqp.CondUnauthorizedAccess:
@@ -73,7 +73,7 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 			e.Str("because", why)
 		}
 		switch {
-		case cause.Lost: // nobody has closed it
+		case cause.Lost: // the connection was lost, so neither end has sent a close
 		case cause.Remote:
 			e.Str("condition", string(cause.Err.Condition)).Str("by", "peer")
 		default:
@@ -98,14 +98,14 @@ func isShutdown(err error) bool {
 	return ok && e.Condition == amqp.CondConnectionForced && e.Description == errShuttingDown(e.Condition).Description
 }
 
-// closedFor tells whether this end has closed the connection because of something that the peer has done. Many clients just
-// close their socket then.
+// closedFor reports whether this router has closed the connection with an error other than amqp:connection:forced, which
+// normally means that the peer caused it. Many clients then just close their socket.
 func closedFor(cause *transport.CloseCause) bool {
 	return cause != nil && !cause.Remote && cause.Err != nil && cause.Err.Condition != amqp.CondConnectionForced
 }
 
-// lines is the log for lines of one kind that each connection has. Clients can
-// provoke many of them; routers, and those that this router has connected to, are
+// lines returns the logger for a kind of line that every connection has. The lines of accepted clients and pooled
+// connections are throttled, because clients can provoke many of them. Routers and the primary connections of connectors are
 // few, and each of their lines matters.
 func (c *connection) lines(s *Server, kind string) zerolog.Logger {
 	if !c.In && !c.pooled || c.Role.BetweenRouters() {
@@ -114,12 +114,12 @@ func (c *connection) lines(s *Server, kind string) zerolog.Logger {
 	return c.Log.Sample(s.logs.Throttle(logging.Server, kind))
 }
 
-// account adds what a connection that has ended has done: whose it was, for how
-// long, and the bytes of its socket and the messages that it has carried.
+// account adds the totals of a connection that has ended to a log event: its duration, container and user, and the bytes and
+// messages that it has carried.
 func (c *connection) account(e *zerolog.Event) *zerolog.Event {
 	e.Str("for", time.Since(c.Started).Round(time.Millisecond).String())
 	if !c.Opened {
-		if c.Handler.User != "" { // who has logged in, and was refused then
+		if c.Handler.User != "" { // the user has logged in, but the open was refused
 			e.Str("user", c.Handler.User)
 		}
 		return e

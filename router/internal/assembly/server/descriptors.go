@@ -8,7 +8,8 @@ import (
 	"sluice/router/control/measure"
 )
 
-// reservedDescriptors is how many file descriptors clients leave to routers, brokers, management and files.
+// reservedDescriptors is the number of file descriptors that are kept free of clients, for routers, brokers, management and
+// files.
 const reservedDescriptors = 128
 
 var errNoDescriptors = amqp.Errorf(amqp.CondResourceLimitExceeded, "the router has too many open files")
@@ -30,8 +31,8 @@ func usesReservedDescriptor(c net.Conn) (reserved bool) {
 	return reserved
 }
 
-// administers reports whether a container ID is that of an operator's command. Anybody can claim one, but maxLate
-// bounds what that gains.
+// administers reports whether a container ID is that of an operator's command. Any client can claim such an ID, but maxLate
+// limits the number of connections that it gains.
 func administers(container string) bool {
 	switch measure.ContainerLabel(container) {
 	case onlooker, "sluice-manage", "sluice-check", "sluice-reload", "sluice-trace":

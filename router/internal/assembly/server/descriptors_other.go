@@ -4,5 +4,5 @@ package server
 
 import "math"
 
-// descriptorLimit is unlimited here.
+// descriptorLimit reports no limit on systems other than Unix.
 func descriptorLimit() uint64 { return math.MaxUint64 }

@@ -20,10 +20,11 @@ import (
 
 const (
 	discoverInterval = time.Second
-	discoveredPrefix = "discovered/" // and the site's name
+	discoveredPrefix = "discovered/" // followed by the site's name, it is the name of a discovered connector
 )
 
-// discover keeps a connector to each of the member's targets, as a management client could.
+// discover maintains a connector to each site that the member should connect to, until ctx is done. It creates and deletes
+// the connectors in the store, as a management client could.
 func (s *Server) discover(ctx context.Context, profile string, m *enroll.Member) {
 	for reported := ""; ; {
 		if err := s.reconcile(profile, m); err != nil && err.Error() != reported && !errors.Is(err, store.ErrClosed) {
@@ -38,15 +39,18 @@ func (s *Server) discover(ctx context.Context, profile string, m *enroll.Member)
 	}
 }
 
-// A connectorPlan is what the connectors of a mesh's profile call for.
+// A connectorPlan describes the existing connectors that use a mesh's sslProfile, as the basis for creating connectors to
+// other sites.
 type connectorPlan struct {
-	template   *config.Connector           // for the member's targets; nil without discovery
+	template   *config.Connector           // the model for connectors to the member's targets; nil without discovery
 	covered    []string                    // the sites that a configured connector leads to
-	redirected map[string]config.Connector // for the sites that have left the address of a configured connector
+	redirected map[string]config.Connector // by site, new connectors for sites that have left the address of a configured connector
 	discovered map[string]*store.Entity[config.Connector]
 }
 
-// planConnectors treats one more site as revoked. A router that has lost all its peers in that way discovers others.
+// planConnectors examines the connectors that use a profile. If without is not empty, it treats that site as revoked too. A
+// router whose configured peers have all been revoked discovers other sites, with a revoked site's connector as the
+// template.
 func (s *Server) planConnectors(profile string, m *enroll.Member, without string) connectorPlan {
 	p := connectorPlan{redirected: map[string]config.Connector{}, discovered: map[string]*store.Entity[config.Connector]{}}
 	var orphan *config.Connector
@@ -80,7 +84,8 @@ func (s *Server) planConnectors(profile string, m *enroll.Member, without string
 	return p
 }
 
-// obsolete says why a connector that names one site is of no more use, or returns "". The member may be nil.
+// obsolete returns the reason why a connector whose peerIds name one site is no longer useful, or "". It also returns that
+// site. The member may be nil.
 func obsolete(m *enroll.Member, c *config.Connector) (reason string, site enroll.Site) {
 	if m == nil || len(c.PeerIDs) != 1 || !c.Role.BetweenRouters() {
 		return "", site
@@ -116,7 +121,8 @@ func (s *Server) reconcile(profile string, m *enroll.Member) (err error) {
 	return err
 }
 
-// serves reports whether a connector can stand for c. A connection to a site's former address is kept while it lasts.
+// serves reports whether the existing connector e can be kept in place of the wanted connector c. A connection to a site's
+// former address is kept while it lasts.
 func serves(e *store.Entity[config.Connector], c config.Connector) bool {
 	if old := &e.Value; isConnected(e) {
 		c.Host, c.Port, c.WebSocket, c.WebSocketPath = old.Host, old.Port, old.WebSocket, old.WebSocketPath
@@ -125,7 +131,8 @@ func serves(e *store.Entity[config.Connector], c config.Connector) bool {
 	return reflect.DeepEqual(e.Value, c)
 }
 
-// dialerTo returns the layers of a connection to a site, through the proxy of the mesh's connectors if they have one.
+// dialerTo returns a Dialer with the TLS and WebSocket layers that a site's address needs. It uses the proxy of the mesh's
+// connectors if they have one.
 func (s *Server) dialerTo(site enroll.Site, mesh *tlsprofile.Profile) listen.Dialer {
 	at := site.Address
 	d := listen.Dialer{Sockets: s.Sockets, WebSocket: at.Path}

@@ -5,7 +5,7 @@ import (
 	"sluice/router/control/tlsprofile"
 )
 
-// configuringMember returns the member of the mesh whose documents the router takes, or nil.
+// configuringMember returns the enroll.Member whose mesh configuration (document) the router uses, or nil.
 func (s *Server) configuringMember() *enroll.Member {
 	file := s.Store.File()
 	if file == nil { // the first load has not ended

@@ -10,8 +10,8 @@ import (
 	"sluice/router/control/logging"
 )
 
-// ServeManagement runs the router's end of a connection from management or another small service.
-// A reply that nobody reads holds no more than these budgets, wherever it waits.
+// ServeManagement runs the router's end of an in-process connection from management or another small service. The budgets
+// limit the memory of replies that their client does not read, wherever they wait.
 func (s *Server) ServeManagement(c net.Conn) {
 	s.serveInside(c, logging.Agent, 1023, links.Budgets{Capacity: 16, LinkBytes: 256 << 10, UnboundBytes: 64 << 10, OutgoingHigh: 512 << 10, OutgoingLow: 256 << 10})
 }

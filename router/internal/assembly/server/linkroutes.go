@@ -49,7 +49,8 @@ func (s *Server) routeView(e *store.Entity[config.LinkRoute]) any {
 	return view
 }
 
-// routeVia says where the links of a route go that has no container at this router.
+// routeVia describes where the links of a route go if its container is not connected to this router: to the uplink, or to
+// the routers that it lists.
 func (s *Server) routeVia(r *routes.Route) string {
 	if edge, ok := s.shared.Routes.Beyond.(interface{ Conn() *transport.Conn }); ok && edge.Conn() != nil {
 		return "uplink"

@@ -25,7 +25,7 @@ import (
 
 // A listener accepts AMQP connections, directly or through an HTTP front.
 type listener struct {
-	listen.Listener // its settings; the socket is the port's
+	listen.Listener // its settings; the socket belongs to port
 	server          *Server
 	cfg             *config.Listener
 	port            atomic.Pointer[port]
@@ -89,7 +89,7 @@ func (s *Server) newListener(tx *store.Tx, step store.Step[config.Listener]) (_ 
 	return l, nil
 }
 
-// placed adds the listener's position to an error at start-up.
+// placed adds the listener's position in the configuration to an error, if this is the start-up.
 func placed(tx *store.Tx, cfg *config.Listener, err error) error {
 	if tx.Startup {
 		return fmt.Errorf("%v: %w", cfg.Pos, err)
@@ -133,7 +133,7 @@ func (l *listener) logConsole() {
 	if net.ParseIP(host).IsUnspecified() {
 		host = "localhost"
 	} else {
-		host = cmp.Or(l.cfg.Host, host) // a certificate has the name
+		host = cmp.Or(l.cfg.Host, host) // prefer the configured name, which a certificate would have
 	}
 	scheme := "http"
 	if l.profile != nil {
@@ -158,7 +158,7 @@ func (s *Server) Addrs(http bool) (addrs []net.Addr) {
 	return addrs
 }
 
-// asksFor says in a log what TLS asks of clients.
+// asksFor describes, for the log, whether TLS asks clients for a certificate.
 func asksFor(a tls.ClientAuthType) string {
 	switch a {
 	case tls.NoClientCert:

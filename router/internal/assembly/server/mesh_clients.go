@@ -7,8 +7,8 @@ import (
 	"sluice/router/internal/assembly/store"
 )
 
-// isMeshClient reports whether a client has logged in as a user of the mesh, or with any certificate of its CA.
-// That includes a site's: at a listener for clients, it is no administrator.
+// isMeshClient reports whether a client has logged in as a user of the mesh, or with any certificate of the mesh's CA. That
+// includes a site's certificate, which does not make its holder an administrator at a listener for clients.
 func (s *Server) isMeshClient(c *connection) bool {
 	if !c.In || c.Role.BetweenRouters() {
 		return false
@@ -26,7 +26,8 @@ func (c *connection) checkMeshUser() *amqp.Error {
 	return c.login.CheckMeshUser(l.server.meshUsers.Load())
 }
 
-// prepareListeners puts the mesh's users in force together with the listeners, before any of those accepts.
+// prepareListeners is the store's batch handler for listeners. It opens their ports, and puts the mesh's users in force in
+// the same commit, before any new listener accepts a connection.
 func (s *Server) prepareListeners(tx *store.Tx, steps []store.Step[config.Listener]) error {
 	if tx.File != nil {
 		var verifiers []byte
@@ -45,7 +46,8 @@ func (s *Server) prepareListeners(tx *store.Tx, steps []store.Step[config.Listen
 	return s.openPorts(tx, steps)
 }
 
-// listenerFailures reports each profile once, however many listeners use it.
+// listenerFailures calls report for each sslProfile of a meshClients listener whose certificate for clients has a fault. It
+// reports each profile once, however many listeners use it.
 func (s *Server) listenerFailures(report func(profile, text, advice string, unusable bool)) {
 	seen := map[string]bool{}
 	for _, e := range s.Store.Listeners.All() {

@@ -38,7 +38,8 @@ func (s *Server) stopProvider(e *store.Entity[config.OAuthProvider]) {
 	}
 }
 
-// tell sends a message to an address that a client receives from, as an ordinary client would.
+// tell sends a message to an address that a client receives from, over an in-process connection like that of an ordinary
+// client. It delivers the $cbs replies for cbs.Node.Elsewhere.
 func (s *Server) tell(ctx context.Context, to string, message []byte) {
 	ctx, cancel := context.WithTimeout(ctx, driver.DefaultHandshakeTimeout)
 	defer cancel()

@@ -34,8 +34,8 @@ func (s *Server) brokerUp(p *pool.Pool, c *containers.Container, dial pool.Dial)
 	s.Containers.Up(c)
 }
 
-// dialPooled returns what makes additional connections to the address of the primary connection,
-// whose container-id is primaryID. They end with the connector's context, life.
+// dialPooled returns a function that makes additional connections to the address of the primary connection, whose
+// container-id is primaryID. These connections end with the connector's context, life.
 func (s *Server) dialPooled(life context.Context, cn *connector, at listen.Place, primaryID string) pool.Dial {
 	return func(ctx context.Context, client string, opened func(*containers.Container)) error {
 		ctx, cancel := context.WithCancel(ctx)
@@ -50,7 +50,8 @@ func (s *Server) dialPooled(life context.Context, cn *connector, at listen.Place
 		case cn.pool.UniqueIDs.Load():
 			id += "/" + rand.Text()
 		}
-		// Once the pool has a connection, it must hear of its end: it would go on placing links there.
+		// Once the pool has been given a connection, its end is returned to the pool and not followed as a redirect.
+		// Otherwise the pool would go on placing links on it.
 		var ended error
 		err := cn.Follow(at, func(at listen.Place) error {
 			peer, err := cn.Dial(ctx, at)

@@ -42,7 +42,7 @@ func (l *listener) accept() {
 
 func (l *listener) close() { _ = l.port.Load().Close() }
 
-// socket is equal for listeners that can pass a port on.
+// socket returns a key that is equal for two listeners if one can take over the port of the other.
 func (l *listener) socket() string {
 	if l.cfg.Port == "0" {
 		return l.cfg.Network() + l.cfg.Address() + " " + l.cfg.Name
@@ -60,7 +60,8 @@ func (l *listener) blocks(other *listener) bool {
 	return has == wanted
 }
 
-// openPorts gets a port for each new listener, and closes those that are left over at commit.
+// openPorts gets a port for each new listener, either from a listener that it replaces or by opening one. At the commit, it
+// closes the ports that are left over.
 func (s *Server) openPorts(tx *store.Tx, steps []store.Step[config.Listener]) error {
 	spare := map[string][]*listener{}
 	for _, step := range steps {
@@ -95,7 +96,7 @@ func (s *Server) openPorts(tx *store.Tx, steps []store.Step[config.Listener]) er
 		for _, old := range unused {
 			if old.blocks(l) {
 				old.release(tx)
-				tx.AfterCommit(func() { old.port.Load().owner.Store(l) }) // for old's connections
+				tx.AfterCommit(func() { old.port.Load().owner.Store(l) }) // the rules of l apply to old's connections
 			}
 		}
 		if err := l.open(); err != nil {
@@ -150,8 +151,8 @@ type bindError struct {
 func (e *bindError) Error() string { return e.text }
 func (e *bindError) Unwrap() error { return e.cause }
 
-// listenError says why a listener cannot listen. Holder is the one of this router
-// that has the port, if any.
+// listenError explains why a listener cannot listen. The argument holder names the listener of this router that already has
+// the port, if any.
 func listenError(tx *store.Tx, cfg *config.Listener, holder string, err error) error {
 	var op *net.OpError
 	var number syscall.Errno
@@ -172,7 +173,7 @@ func listenError(tx *store.Tx, cfg *config.Listener, holder string, err error) e
 	case syscall.EACCES:
 		hint = "; give the process CAP_NET_BIND_SERVICE, or use port 1024 or a higher one"
 	}
-	if tx.Startup && (cfg.Pos.Line == 0 || cfg.Pos.Embedded()) { // nobody wrote it into a file
+	if tx.Startup && (cfg.Pos.Line == 0 || cfg.Pos.Embedded()) { // the listener is not from a file of the user
 		if hint += ", or "; hint == ", or " {
 			hint = "; "
 		}

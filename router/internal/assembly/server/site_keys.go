@@ -83,8 +83,8 @@ func (s *Server) meshRole(c *connection) string {
 
 func (s *Server) isEdgeSite(c *connection) bool { return s.meshRole(c) == enroll.Edge }
 
-// screenRequests has management see the requests of a client. A login counts only at a listener from the
-// configuration files: an anonymous administrator could create one that accepts any name.
+// screenRequests makes the management requests of a client pass through ScreenRequest. A login counts only at a listener
+// from the configuration files, because an anonymous administrator could create a listener that accepts any name.
 func (s *Server) screenRequests(c *connection) {
 	c.Handler.OnRequest = func(message []byte, complete, own bool) string {
 		loggedIn := c.acceptedBy != nil && c.acceptedBy.fromFile && c.Handler.User != access.Anonymous
@@ -92,7 +92,7 @@ func (s *Server) screenRequests(c *connection) {
 	}
 }
 
-// inFiles reports whether a listener is as the files of a load describe it.
+// inFiles reports whether the transaction loads configuration files, and these describe the listener exactly as it is.
 func inFiles(tx *store.Tx, l *config.Listener) bool {
 	if tx.File == nil {
 		return false

@@ -10,8 +10,8 @@ import (
 	"sluice/amqp/transport"
 )
 
-// Programs that speak another protocol are the most frequent mistake of those who set something up. They get no answer
-// that they understand, so the log has to say what is wrong.
+// Connecting with another protocol is the most frequent mistake in a new setup. Such a program gets no answer that it
+// understands, so the log has to say what is wrong.
 
 // strangers says what is wrong with a client that speaks another protocol.
 var strangers = map[frames.OtherProtocol]string{
@@ -22,8 +22,8 @@ var strangers = map[frames.OtherProtocol]string{
 	frames.PROXY:   "the client began with a PROXY protocol header; if it is a load balancer, add its address to proxyProtocolFrom of the listener",
 }
 
-// stranger says what is wrong with a client that does not speak AMQP 1.0; nothing for others. It is called when the connection
-// has ended. A client that has sent nothing is a probe.
+// stranger explains the mistake of a client that does not speak AMQP 1.0. It returns "" for other clients, including a
+// client that has sent nothing, which is a probe. It is called when the connection has ended.
 func stranger(c *transport.Conn, why *transport.CloseCause) string {
 	if c.Strange == nil || why == nil || why.Err == nil {
 		return ""
@@ -31,7 +31,7 @@ func stranger(c *transport.Conn, why *transport.CloseCause) string {
 	return cmp.Or(strangers[frames.Spoken(c.Strange)], why.Err.Description)
 }
 
-// elsewhere says what helps a connector that has found another protocol.
+// elsewhere has the advice for a connector whose peer speaks another protocol.
 var elsewhere = map[frames.OtherProtocol]string{
 	frames.AMQP091: "enable AMQP 1.0 there",
 	frames.OldAMQP: "enable AMQP 1.0 there",
@@ -39,13 +39,14 @@ var elsewhere = map[frames.OtherProtocol]string{
 	frames.HTTP:    "set port to the AMQP port of the peer, or websocket: yes",
 }
 
-// A failure is why a connection of a connector has ended. It leaves out the condition of an error that the peer has not sent.
+// A failure is the reason why a connector's connection has ended. Its text leaves out the error condition, because the peer
+// has not sent the error.
 type failure struct{ err *amqp.Error }
 
 func (f failure) Error() string { return f.err.Description }
 func (f failure) Unwrap() error { return f.err }
 
-// explain completes the error of a connection that a connector has made.
+// explain adds advice to the error of a connector's connection if the peer speaks another protocol.
 func explain(c *connection, err error) error {
 	var e *amqp.Error
 	if first := c.Driver.Conn().Strange; first != nil && errors.As(err, &e) {

@@ -28,7 +28,9 @@ func (s *Server) tapPeer(c *connection) *tap.Peer {
 	return p
 }
 
-// tapCaller describes a peer to other routers. At a site, a login counts as in screenRequests.
+// tapCaller describes the peer that requests a tap, for other routers. The peer counts as anonymous on a connector's
+// connection, and also, at a site, on a listener that is not from the configuration files (for the reason given at
+// screenRequests).
 func (s *Server) tapCaller(c *connection) tap.Caller {
 	caller := c.caller(c.Handler.User, c.Driver.Conn().Remote())
 	if s.IsSite() && c.acceptedBy != nil && !c.acceptedBy.fromFile || !c.In {
@@ -37,7 +39,7 @@ func (s *Server) tapCaller(c *connection) tap.Caller {
 	return tap.Caller{User: caller.User, Alias: caller.Alias, Groups: caller.Groups, Vhost: caller.Vhost, Host: caller.Host}
 }
 
-// decideTap is tap.Taps.Decide.
+// decideTap applies the policy to the caller of a tap. It is the value of tap.Taps.Decide.
 func (s *Server) decideTap(c tap.Caller) (_ access.Principal, enabled bool, refusal string) {
 	rules := s.Policy.Rules()
 	p, d := rules.Admit(policy.Caller{User: c.User, Alias: c.Alias, Groups: c.Groups, Vhost: c.Vhost, Host: c.Host})
@@ -56,7 +58,7 @@ func (s *Server) routerIDs() (ids []string) {
 	return ids
 }
 
-// linkRouted is tap.Taps.LinkRouted.
+// linkRouted reports whether a link route may apply to an address or pattern. It is the value of tap.Taps.LinkRouted.
 func (s *Server) linkRouted(text string, pattern bool) bool {
 	routes := s.shared.Routes
 	if pattern {

@@ -21,7 +21,7 @@ type Tasks struct {
 // Go runs f in a goroutine. It returns false once the router is shutting down.
 func (t *Tasks) Go(f func(context.Context)) bool { return t.start(&f, f) }
 
-// start is Go for a task that cancel(owner) ends.
+// start is like Go, but the task can also be ended with cancel(owner).
 func (t *Tasks) start(owner any, f func(context.Context)) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -67,7 +67,7 @@ func (t *Tasks) Begin() {
 	t.launch()
 }
 
-// close refuses new tasks, and returns what cancels the others.
+// close makes Go refuse new tasks, and returns the functions that cancel the existing tasks.
 func (t *Tasks) close() []context.CancelFunc {
 	t.mu.Lock()
 	defer t.mu.Unlock()

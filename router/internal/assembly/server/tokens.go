@@ -28,7 +28,7 @@ var (
 	noRights = &access.Rights{By: "no token yet", Sources: new(access.Names), Targets: new(access.Names), ReadOnly: true}
 )
 
-// A tokenNode is $cbs. It refuses all other links while a token is required.
+// A tokenNode is the $cbs node of one connection. It refuses all other links while a token is required.
 type tokenNode struct {
 	cbs.Node
 	login *login.Login
@@ -45,7 +45,7 @@ func (n *tokenNode) Attach(r *admission.Request) bool {
 	return true
 }
 
-// tokenNode returns nil for a listener without an oauthProvider.
+// tokenNode returns the $cbs node for a connection, or nil if its listener has no oauthProvider.
 func (s *Server) tokenNode(c *connection) admission.Node {
 	if c.tokens == nil {
 		return nil
@@ -109,7 +109,8 @@ func (s *Server) useToken(c *connection, id oauth.Identity) (err error) {
 	return nil
 }
 
-// changeUser has the policy decide about an open connection anew. It is called under the connection's lock.
+// changeUser gives an open connection a new user, and applies the policy to it again. It is called under the connection's
+// lock.
 func (s *Server) changeUser(c *connection, conn *transport.Conn, user string) *amqp.Error {
 	if c.guest != nil {
 		c.guest.Close()

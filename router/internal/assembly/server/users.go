@@ -13,11 +13,12 @@ import (
 // A usersFile is a users file or sasldb, which listeners share.
 type usersFile struct {
 	*auth.Users
-	checked bool // in the current transaction
-	watch   *int // owner of the task; a new one each time, as the last may still be ending
+	checked bool // the file has been read in the current transaction
+	watch   *int // the key of the watching task in Tasks; new each time, as the last task may still be ending
 }
 
-// loadUsers makes sure that a file is readable. Listeners that use it already see its new content only after the commit.
+// loadUsers returns the users of a file, and checks that the file is readable. Listeners that already use the file see its
+// new content only after the commit.
 func (s *Server) loadUsers(tx *store.Tx, path string) (*auth.Users, error) {
 	f := s.users[path]
 	if f != nil && f.checked {

@@ -11,8 +11,8 @@ import (
 	"sluice/router/control/config"
 )
 
-// A digest identifies what a section says, wherever it stands. Management may see the hash, so a
-// password is not part of it.
+// A digest identifies the content of a section, regardless of its position in the files. Management may see the hash, so
+// passwords are not hashed, but kept in the field secret.
 type digest struct {
 	hash   [16]byte
 	secret string
@@ -45,7 +45,7 @@ func (d *digest) encode(b []byte, v reflect.Value) []byte {
 				continue
 			}
 			switch name := v.Type().Field(i).Name; {
-			case name == "Cyrus": // not part of the section; see Type.Refresh
+			case name == "Cyrus": // comes from outside the section; Type.Refresh updates it
 			case f.Type() == reflect.TypeFor[auth.Secret](), name == "Password":
 				d.secret, b = d.secret+f.String()+"\x00", append(b, name...)
 				if f.Type() != reflect.TypeFor[auth.Secret]() && (strings.HasPrefix(f.String(), "file:") || strings.HasPrefix(f.String(), "env:")) {
@@ -56,7 +56,7 @@ func (d *digest) encode(b []byte, v reflect.Value) []byte {
 			}
 		}
 	default:
-		b = fmt.Appendf(b, "=%#v", v) // which sorts maps
+		b = fmt.Appendf(b, "=%#v", v) // fmt sorts the keys of maps
 	}
 	return append(b, ';')
 }

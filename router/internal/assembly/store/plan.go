@@ -28,7 +28,7 @@ type plan struct {
 	leaving map[*entity]bool
 
 	// Set by a load.
-	origins map[*entity]digest // those that change
+	origins map[*entity]digest // the new origins of existing entities
 	deleted map[string][]digest
 }
 
@@ -98,7 +98,7 @@ func (t *table) mergeFile(tx *Tx) {
 			p.add(s)
 		}
 	}
-	// It also displaces whatever has its name or another unique attribute.
+	// A new section also displaces any entity that has the same name or another of its unique attributes.
 	for _, s := range p.steps {
 		for _, k := range t.uniqueKeys(s.New.value) {
 			for _, e := range t.index[k] {
@@ -235,7 +235,7 @@ func (t *table) publish(p *plan) {
 		if s.Old != nil {
 			e.ID, e.origin = s.Old.ID, cmp.Or(e.origin, s.Old.origin)
 		} else if list := t.deleted[e.Key]; len(list) > 0 && !e.origin.valid() {
-			e.origin, t.deleted[e.Key] = list[0], list[1:] // management recreates what it has deleted
+			e.origin, t.deleted[e.Key] = list[0], list[1:] // management recreates a section that it has deleted
 		}
 		if s.Old == nil || t.kind.options().Renumber {
 			e.ID = t.lastID.Add(1)

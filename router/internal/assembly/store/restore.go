@@ -30,9 +30,9 @@ func (t *table) eachSection(c *config.Config, f func(Ref, any)) {
 	}
 }
 
-// Restore fills an empty store with the state of a router in another process, so that a Load of
-// next plans what that router would. differs has the keys for which next differs from running.
-// overridden returns the Digests of a key if management has changed it.
+// Restore fills an empty store with the state of a router in another process, so that a Load of next plans the same steps as
+// that router would. The map differs has the keys for which next differs from running. The function overridden reports
+// whether management has changed the entities with a key, and returns that router's Digests for the key.
 func (s *Store) Restore(running, next *config.Config, differs map[Ref]bool, overridden func(Ref) (string, bool)) {
 	s.file = running
 	for _, t := range s.all {

@@ -22,7 +22,7 @@ type Store struct {
 	changing sync.Mutex // held for a whole transaction
 	closed   bool
 
-	mu   sync.RWMutex   // file and the tables' entities change under both locks, so readers never wait for a prepare
+	mu   sync.RWMutex   // file and the entities change under both locks, so readers need not wait for a prepare
 	file *config.Config // last loaded
 }
 
@@ -55,8 +55,8 @@ type Tx struct {
 	File    *config.Config // nil for a change by management
 	Startup bool
 	Changes []Change // in commit order
-	Notes   []string // what handlers have to add to them
-	// NotUndone is what a failed transaction could not restore.
+	Notes   []string // further lines from handlers, for Summary
+	// NotUndone describes the changes that a failed transaction could not undo.
 	NotUndone []string
 
 	store         *Store
@@ -66,9 +66,9 @@ type Tx struct {
 	finish        []func()
 }
 
-// An outcome is what a transaction does to an entity that others may refer to.
+// An outcome is the effect of a transaction on an entity that other entities may refer to.
 type outcome struct {
-	live    *any // of the new entity; nil if it is removed
+	live    *any // points to Live of the new entity; nil if the entity is removed
 	restart bool // its dependents must be prepared again
 }
 
@@ -80,7 +80,7 @@ type Change struct {
 	Cause   Ref // the dependency that forces the step, if any
 }
 
-// Op is what a step does.
+// Op is the kind of a step.
 type Op string
 
 const (
@@ -98,7 +98,7 @@ func (tx *Tx) AfterCommit(f func()) { tx.finish = append(tx.finish, f) }
 // OnAbort runs f if the transaction fails, in reverse order of registration.
 func (tx *Tx) OnAbort(f func()) { tx.abort = append(tx.abort, f) }
 
-// Lookup returns what will run for r after tx.
+// Lookup returns the Live value that the entity r will have after tx, and reports whether that entity will exist.
 func (tx *Tx) Lookup(r Ref) (live any, ok bool) {
 	o, changed := tx.outcomes[r]
 	if !changed {
@@ -110,7 +110,7 @@ func (tx *Tx) Lookup(r Ref) (live any, ok bool) {
 	return *o.live, true
 }
 
-// Resolve returns what will run for a validated reference, or the zero L if name is empty.
+// Resolve returns the Live value that a validated reference will lead to after tx, or the zero L if name is empty.
 func Resolve[L any](tx *Tx, section, name string) (live L) {
 	if name == "" {
 		return live
@@ -162,8 +162,8 @@ func (s *Store) Load(c *config.Config, tables ...AnyTable) (*Tx, error) {
 	})
 }
 
-// LoadNext is Load of a configuration that depends on the last one, with no other load in between. If next
-// returns nil, nothing is loaded.
+// LoadNext is like Load for a configuration that next derives from the last loaded one, with no other load in between. If
+// next returns nil, nothing is loaded.
 func (s *Store) LoadNext(next func(last *config.Config) (*config.Config, error)) (*Tx, error) {
 	return s.change(nil, func(tx *Tx) error {
 		if s.closed {

@@ -6,10 +6,11 @@ import (
 	"strings"
 )
 
-// counted are the plurals of types that can have many entities. The log only counts their changes.
+// counted maps the section types that can have many entities to their plurals. The log only counts their changes.
 var counted = map[string]string{"address": "addresses", "autoLink": "autoLinks", "exchange": "exchanges", "binding": "bindings", "vhost": "vhosts"}
 
-// Summary describes a transaction for the log: what has stopped, dependents first, then what is new, then the notes.
+// Summary describes a transaction for the log. It lists the replaced and removed entities, dependents first, then the added
+// entities, then the totals of the counted types, and then the notes.
 func (tx *Tx) Summary() []string {
 	changes := tx.Changes
 	var stopped, added, totals []string

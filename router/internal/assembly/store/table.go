@@ -24,11 +24,11 @@ type entity struct {
 
 	outer  any    // the *Entity[T]
 	value  any    // points to its Value
-	sum    digest // of that
-	origin digest // of the file's section that it stands for; zero if there is none
+	sum    digest // the digest of the value
+	origin digest // the digest of the file's section that the entity stands for; zero if there is none
 }
 
-// A table has the state and the logic of a Table, whose methods document those of the same name here.
+// A table has the state and the logic of a Table. Its methods are documented at the methods of Table with the same names.
 type table struct {
 	section string
 	kind    kind
@@ -37,7 +37,7 @@ type table struct {
 	lastID  atomic.Uint64
 
 	byID    map[uint64]*entity
-	index   map[Ref][]*entity   // see indexKeys
+	index   map[Ref][]*entity   // entities by key, by unique attribute, and by the entities that they refer to
 	deleted map[string][]digest // sections of the file that management has deleted, by key
 }
 

@@ -26,8 +26,8 @@ type Tables struct {
 	Logs         *Table[config.Log]
 }
 
-// New returns an empty store. Types commit in the order below: each follows those it refers to,
-// and rules are in force before a new listener accepts.
+// New returns an empty store. Types commit in the order below, so that each type follows the types that it refers to, and
+// rules are in force before a new listener accepts connections.
 func New() *Store {
 	s := new(Store)
 	s.Router = Add(s, Type[config.Router]{Section: "router", InPlace: true})

@@ -11,8 +11,8 @@ import (
 // link, and its connection's quota bounds them no longer. Package leftover bounds them instead, by delaying the first credit
 // of later senders.
 
-// leftoverPoll is how often a link whose first credit is delayed checks again. It may be waiting for its target or for
-// memory.
+// leftoverPoll is how often a link whose first credit is delayed checks again. It may be waiting for the leftovers of its
+// target to drain, or for memory.
 const leftoverPoll = 50 * time.Millisecond
 
 // leftovers accounts for the messages that a relay still holds after their sender has left. It is the zero value unless the

@@ -46,8 +46,8 @@ func NewFeed(q Request, s *links.Sender) *Feed {
 
 // leaving is called when the link is about to end, before its messages get their outcomes. If the link has lost its broker,
 // a JMS client is disconnected: these outcomes would make its send throw, but after a lost connection its library sends the
-// messages again. If the link ends for another reason and has its own session, a message that has caused the end is
-// rejected.
+// messages again. If the link ends for another reason and has its own session, Sender.RejectCulprit rejects the message
+// that has caused the end, provided that it can be identified.
 func (f *Feed) leaving(cause *amqp.Error, jms bool) {
 	far := f.relay.far
 	lost := !far.conn.Opened() || hasCondition(cause, amqp.CondConnectionForced) || hasCondition(cause, CondLost)

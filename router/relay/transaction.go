@@ -34,7 +34,7 @@ type txn struct {
 	pending  atomic.Int64
 	failure  atomic.Pointer[string] // the first reason why it must not commit
 	rollback atomic.Bool            // a rollback was asked for, by the client or by this router
-	over     atomic.Bool            // its discharge is being written, or the far end has gone
+	over     atomic.Bool            // the broker may have forgotten it: the discharge was written, or the far end has gone
 }
 
 // fail turns the commit into a rollback. If the commit has been written already, the client still gets an error.

@@ -74,7 +74,7 @@ func (r *Receiver) changesTransaction(p *posting, s messaging.DeliveryState) boo
 type postings struct {
 	any        bool // at least one such message has been written
 	awaited    int  // number of postings whose outcome is awaited; the link stays until they have come
-	presettled *txn // the transaction of the latest posting that was settled when it was written
+	presettled *txn // the transaction of the latest posting that was written settled, and so gets no outcome
 }
 
 // skips reports whether f belongs to a message that does not go to the broker: it would come after the end of its

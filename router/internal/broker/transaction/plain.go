@@ -128,8 +128,10 @@ const clientGone = "the client has disconnected"
 const minLimit = 8 << 10
 
 // limit returns the maximum number of bytes that the connection's transactions may hold now. Held bytes do not use up the
-// connection's memory quota, because only the discharge frees them, and the discharge must get through. So this limit itself
-// has to leave the last quarter of the memory for forwarding, except for small transactions.
+// connection's memory quota, because only the discharge frees them, and the discharge must get through. So this limit has to
+// bound them instead, normally at a quarter of that quota. Once only the router's spare memory is left (buffers.Pool.Short,
+// about the last quarter of the memory limit), it allows only small transactions, because the rest is needed to forward the
+// held messages.
 func (p *Plain) limit(conn *transport.Conn) int64 {
 	memory := conn.Holder().Pool()
 	switch {
@@ -304,9 +306,9 @@ var _ interface {
 	RecallJobs(*links.Sender)
 } = (*Plain)(nil)
 
-// HoldsJob reports whether a transaction that the client has not discharged has held a job from s since the time limit or
-// longer. It serves links.Sender.UncommittedSince. If the transaction's timeout is longer than the queue's, the job counts
-// as younger by the difference. A transaction that has timed out still counts.
+// HoldsJob reports whether a transaction that the client has not discharged holds a job from s that it took no later than
+// limit, a clock.Now value. It serves links.Sender.UncommittedSince. If the transaction's timeout is longer than the
+// queue's, the job counts as younger by the difference. A transaction that has timed out still counts.
 func (p *Plain) HoldsJob(s *links.Sender, limit int64) bool {
 	for _, x := range p.table.open {
 		if job, has := x.holding.firstJob(s); has && job.since+int64(x.holding.timeout-job.timeout) <= limit {

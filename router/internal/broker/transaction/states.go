@@ -20,7 +20,7 @@ const (
 	partFailed  event = iota // Fail
 	commitAsked              // Prepare
 	committed                // Commit
-	completed                // the last of its work is done
+	completed                // completeNext, when the last Work is done
 	rolledBack               // Rollback
 	eventCount
 )

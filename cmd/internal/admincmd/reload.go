@@ -67,7 +67,7 @@ type reloadReport struct {
 type reloadProblem struct {
 	config.Position
 	Warning bool   `json:"warning"`
-	Text    string `json:"text,omitempty"` // empty if managementFileAccess excludes the client
+	Text    string `json:"text,omitempty"` // withheld if managementFileAccess excludes the client; addDetails may fill it in
 }
 
 func runReload(c *cli.Context) error {

@@ -6,7 +6,8 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 )
 
-// outcomeTries is how often Outcome calls Wait. It makes the chance of missing an outcome less than one in 10^11.
+// outcomeTries is the maximum number of times that Outcome calls Wait. It makes the chance of missing an outcome less than
+// one in 10^11.
 const outcomeTries = 64
 
 // Outcome waits for the outcome of a message. It returns an outcome that has already arrived even if the link or ctx has

@@ -13,9 +13,9 @@ import (
 	"sluice/router/control/schema"
 )
 
-// runningConfig queries the router for its current configuration, to compare with cfg. It also returns the router's
-// attributes managed, which lists the sections that management has created (+), changed (~) or removed (-), and
-// sectionDigests, which has the digests of those sections.
+// runningConfig queries the router for its current configuration, to compare with cfg. It also returns two attributes of
+// the router entity: "managed" lists the entities that management has created (+), changed (~) or removed (-), and
+// "sectionDigests" has the digests of the configuration file's sections that these changes override.
 func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (running *config.Config, managed []string, digests map[string]string, err error) {
 	client, err := a.Connect(ctx)
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"sluice/router/control/config"
 )
 
-// DefaultDir returns the directory for crash reports within the state directory of the systemd service or of the user. It
-// returns "none" if neither is set and the user has no home directory.
+// DefaultDir returns the directory for crash reports within $STATE_DIRECTORY, $XDG_STATE_HOME or ~/.local/state, in that
+// order of preference. It returns "none" if neither variable is usable and the user has no home directory.
 func DefaultDir() string {
 	if dir, _, _ := strings.Cut(os.Getenv("STATE_DIRECTORY"), ":"); dir != "" { // set by systemd
 		return filepath.Join(dir, "crashes")

@@ -10,9 +10,9 @@ import (
 	"sluice/router/control/policy"
 )
 
-// policyObjection returns a warning if the policy at the CA's site would refuse the invited edge site or client, or would
-// confine the site to a tenant. Otherwise it returns "". It ignores remoteHosts, because the IP address of the new member is
-// not known. No policy applies to interior sites.
+// policyObjection returns a warning if the policy at the CA's site would refuse the invited edge site or client, would
+// confine the site to a tenant, or has invalid rules. Otherwise it returns "". It ignores remoteHosts, because the IP
+// address of the new member is not known. No policy applies to interior sites.
 func policyObjection(dir enroll.Dir, i enroll.Invitation, via string) string {
 	if i.Role == enroll.Interior {
 		return ""

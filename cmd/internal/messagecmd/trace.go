@@ -98,8 +98,9 @@ func runTrace(c *cli.Context) error {
 	return printTrace(c, result)
 }
 
-// traceLogin chooses the user that the command logs in as. For a trace, --user names the simulated sender, and is the login
-// only if --password is given too. Otherwise the login is --login, or the user of the context.
+// traceLogin chooses the user that the command logs in as. For a trace, --user names the simulated sender. --login always
+// takes precedence. Without it, --user is also the login if --password is given. If not, the command logs in as the user of
+// the context, provided that the context has a password.
 func traceLogin(c *cli.Context, o *client.Options) error {
 	switch {
 	case command.Given(c, "login"):

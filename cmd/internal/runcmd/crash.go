@@ -8,9 +8,9 @@ import (
 	"sluice/router/control/measure"
 )
 
-// startCrashReports directs the crash output of this process to dir, and logs a crash that no earlier start has found. It
-// also returns the router's latest recorded crash, or nil. If dir is "none" or unusable, the router runs without crash
-// reports, and both results are nil.
+// startCrashReports directs the crash output of this process to dir (crash.DefaultDir if empty), and logs a crash that no
+// earlier start has found. It also returns the router's latest recorded crash, or nil. If the directory is "none" or
+// unusable, the router runs without crash reports, and both results are nil.
 func startCrashReports(dir string, cfg *config.Config, log *zerolog.Logger) (*crash.Reporter, *measure.Crash) {
 	failure := log.Warn
 	if dir == "" {

@@ -12,7 +12,7 @@ import (
 // Isolated is the environment variable that tells a child process that a test has already chosen its home.
 const Isolated = "SLUICE_TEST_HOME"
 
-// own is the home directory created for this process, or "" if the process has inherited its home. The directory does not
+// own is the home directory chosen for this process, or "" if the process has inherited its home. The directory does not
 // exist until something is written to it.
 var own = isolate()
 

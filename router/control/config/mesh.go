@@ -24,7 +24,7 @@ const (
 // passwords were resolved when it was read: nothing in it refers to the machine that uses it.
 type Mesh struct {
 	Version   int64  // 0 until it is published
-	Verifiers []byte // password verifiers as a users file; nil without users, or at an edge site that is not given them
+	Verifiers []byte // password verifiers as a users file; nil without users, or at an edge site without --users
 
 	content meshContent
 }

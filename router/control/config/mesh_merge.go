@@ -152,8 +152,9 @@ func withoutRepeats(shared, local []section, r *reporter) []section {
 	})
 }
 
-// routeConflicts reports each local link route that equals a link route of m in its key, ignoring names. The check for
-// duplicate names does not find these, because link routes need no name.
+// routeConflicts reports each local link route that has the same addresses, direction and destination as a link route of m,
+// since one could be mistaken for the other. The check for duplicate names does not find these, because link routes need no
+// name.
 func routeConflicts(routes []LinkRoute, m *Mesh) (problems Problems) {
 	shared := map[string]Position{}
 	for _, l := range routes {
@@ -168,7 +169,7 @@ func routeConflicts(routes []LinkRoute, m *Mesh) (problems Problems) {
 }
 
 // replaceShared returns the entities of current that do not come from the mesh configuration old, followed by the entities
-// of both that come from m.
+// that come from m. It takes the latter from the list both, which was built from m and the local sections together.
 func replaceShared[T any](current []T, old *Mesh, both []T, m *Mesh, pos func(T) Position) []T {
 	return slices.Concat(
 		slices.DeleteFunc(slices.Clone(current), func(e T) bool { return old.has(pos(e)) }),

@@ -13,7 +13,7 @@ import (
 func trimLeft(text string) string  { return strings.TrimLeftFunc(text, files.IsSpace) }
 func trimRight(text string) string { return strings.TrimRightFunc(text, files.IsSpace) }
 
-// asciiSpace lists the characters that are trimmed from a password. Other white space is part of the password.
+// asciiSpace lists the characters that are trimmed from an unquoted password. Other white space is part of the password.
 const asciiSpace = " \t\f\v"
 
 // unicodeLineEnds are NEL, LS and PS. They end lines only in a file that has no other line ending.

@@ -51,8 +51,8 @@ func (st *State) Rationed() (list []*Connection) {
 }
 
 // Blockers returns the client that must be closed to end the rationing of routers, if there is one. That is a stalled client
-// for which a large part of the rationed routers' bytes wait, and which rationing.blames. Such a client holds up the
-// messages of all clients of those routers.
+// for which a large part of the rationed routers' bytes wait, once rationing.blames returns true for it. Such a client holds
+// up the messages of all clients of those routers.
 func (st *State) Blockers() []*Connection {
 	var held int64
 	for _, c := range st.Rationed() {

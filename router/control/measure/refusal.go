@@ -25,8 +25,8 @@ type Refusal struct {
 	// AtLogin says that the peer was not admitted because of its identity. Such refusals are reported as problems of the
 	// kind RefusedLogin.
 	AtLogin bool
-	// Others says that this is a summary of refusals that are no longer listed individually. The fields in which they could
-	// differ are empty.
+	// Others says that this is a summary of refusals that are no longer listed individually. Its Address is empty, and so
+	// are its Host and User unless it is the summary for one host, or for one user at a host.
 	Others bool
 
 	Container, Reason string // the last time

@@ -117,8 +117,9 @@ func (t *table) limitSource(from source, limit int) {
 	}
 }
 
-// evict removes a row, and adds its refusals to the summary row of the source to. If the row is itself the summary of a
-// whole rule, its refusals are forgotten; that takes hundreds of rules or tenants.
+// evict removes a row, and adds its refusals to the given source's summary row for the same rule. The zero source stands for
+// all sources. If the row is itself the summary for all sources, its refusals are forgotten, which happens only with
+// hundreds of rules or tenants.
 func (t *table) evict(r *Row, to source) {
 	t.remove(r)
 	if r.sumsRule() {

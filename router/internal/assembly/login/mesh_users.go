@@ -24,8 +24,8 @@ type MeshUsers struct {
 	site     string
 }
 
-// NewMeshUsers returns the mesh's users as a site knows them. An edge site that is not given the users' passwords has their
-// names, but nil verifiers.
+// NewMeshUsers returns the mesh's users as a site knows them. An edge site that is not marked to receive the password
+// verifiers (with --users) has the users' names, but nil verifiers.
 func NewMeshUsers(site string, names []string, verifiers []byte) (*MeshUsers, error) {
 	users, err := auth.ParseUsers(verifiers)
 	if err != nil {

@@ -34,8 +34,9 @@ func groupEffects(e entities.Effect, running, next *config.Config) (effects []en
 	return effects
 }
 
-// userWarnings warns of users and clients of the mesh that are in no group of the policy, and of listed names that the mesh
-// does not know. It returns nil unless the policy is enabled and a listener has meshClients.
+// userWarnings warns of users and clients of the mesh that are in no group of the policy. If the router has no logins of its
+// own, it also warns of names in a group that the mesh does not know. It returns nil unless the policy is enabled and a
+// listener has meshClients.
 func userWarnings(dir enroll.Dir, c *config.Config) (warnings []string) {
 	members, _, err := dir.List()
 	if err != nil || !c.Policy.Enabled || !slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return l.MeshClients }) {

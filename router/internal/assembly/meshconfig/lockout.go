@@ -11,8 +11,8 @@ import (
 )
 
 // lockedOutEdges lists the edge sites that the running policy admits here and that next would refuse, leaving out the
-// connected sites in closed. These sites are offline or use another uplink, so the change would go unnoticed until they need
-// this router.
+// connected sites in closed. The listed sites are offline or use another uplink, so the change would go unnoticed until they
+// need this router.
 func lockedOutEdges(dir enroll.Dir, running, next *config.Config, closed []entities.Effect) (effects []entities.Effect) {
 	before, err1 := policy.NewRules(running.Policy, running.Vhosts)
 	after, err2 := policy.NewRules(next.Policy, next.Vhosts)

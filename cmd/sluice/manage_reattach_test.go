@@ -156,7 +156,7 @@ func TestReattach_StuckReceiver(t *testing.T) {
 		waiting int
 	}{
 		{"other", 0, "no change is pending", 1},
-		{"q --wait 10ms", command.ExitMessages, `the settings have not changed, because messages or senders are left after 10ms: 1 for "q" at the router`, 1},
+		{"q --wait 10ms", command.ExitMessages, `the settings have not changed, because messages are still under way or senders have not drained after 10ms: 1 for "q" at the router`, 1},
 		{"--wait 10ms --force", 0, "the new settings apply to 1 address at 1 router: q", 0},
 		{"--router B", command.ExitUsage, "reattach applies to all routers", 0},
 	} {

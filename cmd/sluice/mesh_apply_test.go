@@ -67,19 +67,19 @@ func TestMeshApply(t *testing.T) {
 	if strings.Contains(shown, "secret") || strings.Contains(shown, "SCRAM") {
 		t.Errorf("show prints %s", shown)
 	}
-	mesh("paris", "apply "+first, command.ExitOK, "has this content already", "current")
-	mesh("paris", "apply "+write("shown.conf", shown), command.ExitOK, "has this content already")
-	mesh("paris", "apply "+write("shown.yaml", shown), command.ExitOK, "has this content already")
+	mesh("paris", "apply "+first, command.ExitOK, "already has this content", "current")
+	mesh("paris", "apply "+write("shown.conf", shown), command.ExitOK, "already has this content")
+	mesh("paris", "apply "+write("shown.yaml", shown), command.ExitOK, "already has this content")
 
 	conflict := write("conflict.yaml", "\naddress: [{prefix: own, waypoint: true}]")
 	mesh("paris", "apply "+conflict, command.ExitFailed, "x site paris: ", "own.yaml:1:", "conflict.yaml:2", "nothing has changed")
 	mesh("paris", "apply --force "+conflict, command.ExitFailed, "refused", "not in force at site paris")
 	mesh("paris", "rollback", command.ExitOK, "+ user ann", "Published version")
-	mesh("paris", "rollback", command.ExitOK, "is a rollback already", "has this content already", "current") // as after a kill
+	mesh("paris", "rollback", command.ExitOK, "is a rollback already", "already has this content", "current") // as after a kill
 	mesh("paris", "rollback --undo --force", command.ExitFailed, "Published version", "refused")
-	mesh("paris", "rollback --undo", command.ExitFailed, "nothing to undo", "has this content already")
+	mesh("paris", "rollback --undo", command.ExitFailed, "nothing to undo", "already has this content")
 	mesh("paris", "rollback", command.ExitOK, "Published version")
-	mesh("paris", "apply "+first, command.ExitOK, "has this content already")
+	mesh("paris", "apply "+first, command.ExitOK, "already has this content")
 
 	var report struct {
 		Published bool

@@ -46,7 +46,7 @@ func TestMeshValues(t *testing.T) {
 	apply("yaml", meshWithEverySection, "--yes", "+ address news/#\n    distribution: multicast\n", "site: paris", "nextHopAddress: out",
 		"containerId: amqp://xxxxx@broker/?xxxxx", "groups.a.team.maxSenders: 5")
 	for _, format := range []string{"yaml", "json"} {
-		apply(format, meshAt(t, dir, command.ExitOK, "configuration", "show", "-o", format), "--yes", "has this content already")
+		apply(format, meshAt(t, dir, command.ExitOK, "configuration", "show", "-o", format), "--yes", "already has this content")
 	}
 	next := strings.NewReplacer("multicast", "topic", "hunter2", "hunter3", "data/", "logs/", ", maxSenders: 5", "", "last", "new", "50", "60").
 		Replace(meshWithEverySection)

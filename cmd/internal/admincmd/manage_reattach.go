@@ -163,7 +163,7 @@ func (r *reattachment) drain(ctx context.Context, names []string) error {
 			r.note("detaching although messages or senders are left: %s", abridged(left))
 			return nil
 		default:
-			return command.Messagesf("the settings have not changed, because messages or senders are left after %v: %s; see \"sluice stat links --stuck --all\". "+
+			return command.Messagesf("the settings have not changed, because messages are still under way or senders have not drained after %v: %s; see \"sluice stat links --stuck --all\". "+
 				"Raise --wait, or use --force, which leaves unsettled messages for their senders to resend and drops pre-settled ones", r.wait, abridged(left))
 		}
 		if err := sleep(ctx, drainInterval); err != nil {

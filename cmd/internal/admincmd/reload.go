@@ -30,9 +30,9 @@ func Reload() *cli.Command {
 		Description: "Reloads as SIGHUP does, and prints what was applied, is pending, has failed or needs a\n" +
 			"restart. With an error in its files, a router keeps its old configuration. Several routers\n" +
 			"are reloaded one after another, whether or not one fails.\n\n" +
-			"It needs the right to make management changes. A client that managementFileAccess excludes is\n" +
-			"told the file and line of each error, but not its text. At a site of \"sluice mesh\", whoever can\n" +
-			"read the site's directory gets the text too.\n\n" +
+			"The user needs the right to make management changes. If managementFileAccess denies the client\n" +
+			"access to files, errors show only their file and line. At a site of \"sluice mesh\", a local user\n" +
+			"who can read the site's directory still sees the full text.\n\n" +
 			"Exit status 1 if anything has failed, and 4 if a router did not answer.\n\n" +
 			"Examples:\n" +
 			"   sluice reload\n" +
@@ -169,7 +169,7 @@ func (r *reloadReport) addDetails(path, id string) {
 
 func reloadFailure(err error) string {
 	if _, silent := errors.AsType[*management.NoAnswer](err); silent {
-		return err.Error() + `; it may have reloaded all the same, which "sluice stat log ROUTER" shows`
+		return err.Error() + `; it may have reloaded anyway; check with "sluice stat log ROUTER"`
 	}
 	if refused, ok := errors.AsType[*management.StatusError](err); ok && refused.Code == http.StatusNotImplemented {
 		return "this router is too old to reload on request; send it SIGHUP, or restart it if it is Qpid Dispatch"

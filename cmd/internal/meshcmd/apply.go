@@ -40,12 +40,13 @@ func meshRollbackCommand() *cli.Command {
 		Name:  "rollback",
 		Usage: "publish the previous configuration again",
 		Description: "Like \"sluice mesh apply\" with the content of the previous version, including its users and their\n" +
-			"passwords. The result is a new version, which a repeated rollback leaves as it is.\n\n" +
+			"passwords. The result is published as a new version. A second rollback changes nothing; --undo\n" +
+			"reverts the rollback.\n\n" +
 			"Examples:\n" +
 			"   sluice mesh rollback --dry-run\n" +
 			"   sluice mesh rollback\n" +
 			"   sluice mesh rollback --undo",
-		Flags: append(publishFlags(), &cli.BoolFlag{Name: "undo", Usage: "publish what the last rollback has replaced", DisableDefaultText: true}),
+		Flags: append(publishFlags(), &cli.BoolFlag{Name: "undo", Usage: "publish the version that the last rollback replaced", DisableDefaultText: true}),
 	}, meshRollback)
 }
 
@@ -53,7 +54,7 @@ func publishFlags() []cli.Flag {
 	return append([]cli.Flag{
 		&cli.BoolFlag{Name: "dry-run", Usage: "only preview the change", DisableDefaultText: true},
 		&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask before disconnecting anybody", DisableDefaultText: true},
-		&cli.BoolFlag{Name: "force", Usage: "publish even if a router refuses, which keeps its version, no other site is reachable, or access rules are omitted", DisableDefaultText: true},
+		&cli.BoolFlag{Name: "force", Usage: "publish even if a router refuses (it keeps its old version), no other site is reachable, or access rules are omitted", DisableDefaultText: true},
 	}, command.ObjectFlags()...)
 }
 
@@ -136,7 +137,7 @@ func meshRollback(c *cli.Context, dir enroll.Dir, _ string) error {
 	}
 	newest := p.stored.Newest()
 	if newest == nil || newest.Previous == 0 {
-		return errors.New("the mesh has no earlier configuration; to remove the first, apply a file with only a comment, and with --force if the first has access rules")
+		return errors.New("the mesh has no earlier configuration; to remove the current one, apply a file that has only a comment; add --force if the current one has access rules")
 	}
 	// If a rollback was killed after publishing, running it again must not undo it.
 	if p.rollback = !c.Bool("undo"); p.rollback == newest.Rollback {
@@ -180,7 +181,7 @@ func (p *publication) publish(next *config.Mesh) error {
 	}
 	answers, err := p.dir.Preview(c.Context, draft)
 	if errors.Is(err, enroll.ErrNotRunning) {
-		return fmt.Errorf("%w; it previews and spreads the change, so nothing has changed", err)
+		return fmt.Errorf("%w; the router is needed to preview and distribute the change, so nothing has changed", err)
 	} else if err != nil {
 		return err
 	}
@@ -206,7 +207,7 @@ func (p *publication) publish(next *config.Mesh) error {
 	case c.Bool("dry-run"):
 		return nil
 	case r.Changed:
-		if r.disconnects() && !c.Bool("yes") && p.interactive() && !confirm(c, os.Stdin, "Apply it, and disconnect them?") {
+		if r.disconnects() && !c.Bool("yes") && p.interactive() && !confirm(c, os.Stdin, "Apply the change, and close the affected connections?") {
 			return errors.New("nothing has changed")
 		}
 		if r.Version, err = p.dir.Publish(draft); err != nil {

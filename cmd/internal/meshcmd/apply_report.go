@@ -127,7 +127,7 @@ func (r *publishReport) addPreview(current, next *config.Mesh, answers []enroll.
 		}
 	}
 	if offline := r.sitesIn(string(enroll.Offline)); offline != nil && hasTenants(next) {
-		add(command.PlanLine{Sign: "?", What: "tenants", Text: "a site that runs sluice 0.4 or older keeps its earlier rules, and does not confine them; check the version of " + sitesText(offline)}, "", false)
+		add(command.PlanLine{Sign: "?", What: "tenants", Text: "a site that runs sluice 0.4 or older keeps its earlier rules, and does not confine tenants; check the version of " + sitesText(offline)}, "", false)
 	}
 	for _, name := range next.RouteConnections() {
 		if !connections[name] && len(r.refusing()) == 0 {
@@ -236,7 +236,7 @@ func (r *publishReport) printStatus(c *cli.Context) {
 	if r.Published {
 		_, _ = fmt.Fprintf(c.App.Writer, "\nPublished version %d.\n", r.Version)
 	} else {
-		_, _ = fmt.Fprintf(c.App.Writer, "\nVersion %d has this content already.\n", r.Version)
+		_, _ = fmt.Fprintf(c.App.Writer, "\nNothing was published: version %d already has this content.\n", r.Version)
 	}
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(w, "site\tversion\tstate")

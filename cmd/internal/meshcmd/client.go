@@ -26,7 +26,7 @@ func meshRenewCommand() *cli.Command {
 			"Examples:\n" +
 			"   sluice mesh renew --dir /etc/billing/mesh",
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "via", Usage: "reach the mesh at `ADDRESS`, now and later"},
+			&cli.StringFlag{Name: "via", Usage: "reach the mesh at `ADDRESS`, and remember it for later renewals"},
 			meshProxyFlag(), httpsCAFlag(),
 		},
 	}, meshRenew)

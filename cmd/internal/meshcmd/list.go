@@ -19,7 +19,8 @@ func meshListCommand() *cli.Command {
 	return meshSubcommand(&cli.Command{
 		Name:  "list",
 		Usage: "list the sites and clients",
-		Description: "The CA's site also lists invitations, when certificates expire, and who has an old one.\n\n" +
+		Description: "The CA's site also lists invitations, the expiry of certificates, and which sites and clients\n" +
+			"still have an old certificate.\n\n" +
 			"Examples:\n" +
 			"   sluice mesh list --json",
 		Flags: command.ObjectFlags(),

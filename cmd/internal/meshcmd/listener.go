@@ -72,7 +72,7 @@ func (s siteConfig) noteClients(c *cli.Context) {
 // listener if there are none. The command does not edit the site's configuration file, which belongs to its operator.
 func noteClientListener(c *cli.Context, site string, hosts []string) {
 	if len(hosts) == 0 {
-		command.Notef(c, "Remove the listener \"clients\" from the sluice.conf of %s. Clients accept the certificate that it has until that expires.", site)
+		command.Notef(c, "Remove the listener \"clients\" from the sluice.conf of %s. Clients trust that listener's certificate until it expires.", site)
 		return
 	}
 	var w confWriter

@@ -39,7 +39,7 @@ func meshRotate(c *cli.Context, dir enroll.Dir, _ string) error {
 	command.Notef(c, "The mesh trusts the CA's old and new key. Back up this directory again.")
 	noteNames(c, "These sites fetch a new certificate when they reach this site's router: %s.", pending.Sites)
 	noteNames(c, "These clients must run \"sluice mesh renew\": %s.", pending.Clients)
-	command.Notef(c, "Give %s to the clients that only have a copy of it.", dir.Path(enroll.CAFile))
+	command.Notef(c, "Copy the new %s to the clients that have no certificate of the mesh, such as those that log in with a password.", dir.Path(enroll.CAFile))
 	command.Notef(c, "Then restart the applications that read their TLS files only once, as most do.")
 	noteApplications(c, dir)
 	command.Notef(c, "Then run \"sluice mesh rotate --finish\".")
@@ -51,7 +51,7 @@ func finishRotation(c *cli.Context, dir enroll.Dir) error {
 	if err != nil {
 		return err
 	}
-	command.Notef(c, "The CA's old key is deleted, and no site that has heard of this trusts it. Back up this directory again.")
+	command.Notef(c, "The CA's old key is deleted. Each site stops trusting it as soon as it receives this change. Back up this directory again.")
 	noteNames(c, "These sites catch up by themselves when they are online and can write their directory, "+
 		"unless they run an older sluice: %s.", left.Sites)
 	noteNames(c, "These clients cannot connect until they run \"sluice mesh renew\": %s.", left.Clients)

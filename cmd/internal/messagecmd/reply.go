@@ -34,7 +34,8 @@ func Reply() *cli.Command {
 		Description: "Receives requests and prints them. The reply to each is TEXT, the output of the command in\n" +
 			"--exec, or else the request itself. If the command fails, the request is rejected. Requests\n" +
 			"are answered one after the other; start \"sluice reply\" several times to share the work.\n" +
-			"On SIGTERM it finishes the request at hand. A second signal, or Ctrl-C, releases that.\n\n" +
+			"On SIGTERM it finishes the current request first. A second signal, or Ctrl-C, releases that\n" +
+			"request instead.\n\n" +
 			"Examples:\n" +
 			"   sluice reply echo\n" +
 			"   sluice reply status \"all is well\"\n" +

@@ -46,10 +46,10 @@ func Trace() *cli.Command {
 			"   sluice trace orders -o json",
 		Flags: slices.Concat(envelope, []cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "trace a message to `ADDRESS` over an anonymous link"},
-			&cli.StringFlag{Name: "login", Usage: "authenticate as `NAME`, if that is not the sender of --user"},
+			&cli.StringFlag{Name: "login", Usage: "log in as `NAME`, while --user names the simulated sender"},
 			&cli.StringFlag{Name: "from", Value: "127.0.0.1", Usage: "with --user: the sender connects from this `IP` address"},
 			&cli.StringFlag{Name: "groups", Usage: "with --user: comma-separated `GROUPS` in the sender's token"},
-			&cli.StringFlag{Name: "user-vhost", Usage: "with --user: the sender requests the virtual host `HOST`, if that is not the login's"},
+			&cli.StringFlag{Name: "user-vhost", Usage: "with --user: the sender requests the virtual host `HOST` (default: --vhost, or the URL's host)"},
 			&cli.IntFlag{Name: "limit", Value: 100, Usage: "list at most `N` receivers, subscriptions or routers at each step"},
 			command.OutputFlag("text", "json", "yaml"),
 			command.JSONFlag(),

@@ -126,7 +126,7 @@ func (p *Pool) run(ctx context.Context, m *member, dial Dial, name string) {
 func (p *Pool) failWaitingLocked(m *member, err error) {
 	for _, l := range slices.Clone(m.waiting) {
 		l.leaveLocked()
-		l.err = p.refuseLocked("the client's own connection failed: %v", err)
+		l.err = p.refuseLocked("the client's dedicated connection failed: %v", err)
 		l.err.Condition = qd.CondNoRoute
 		l.request.Notify()
 	}

@@ -119,7 +119,7 @@ func (p *Pool) dedicatedLocked(q *Request) (*member, *amqp.Error) {
 		return m, nil
 	}
 	if obstacle := p.obstacleLocked(true); obstacle != "" {
-		return nil, p.refuseLocked("each client needs its own connection, and %s", obstacle)
+		return nil, p.refuseLocked("connectionPerClient needs a broker connection for each client, and %s", obstacle)
 	}
 	m, err := p.dialLocked(id, cmp.Or(q.Client.Name, "_")) // no name would mean an overflow connection
 	if err == nil {
@@ -136,7 +136,7 @@ func (p *Pool) obstacleLocked(dedicated bool) string {
 	case p.dialed >= maxConnections:
 		return fmt.Sprintf("the router's limit of %d connections per connector is reached", maxConnections)
 	case !dedicated && time.Since(p.failedAt) < redialDelay: // the delay applies only to overflow connections
-		return fmt.Sprintf("another connection failed: %v", p.dialErr)
+		return fmt.Sprintf("an attempt to open another connection failed: %v", p.dialErr)
 	}
 	return ""
 }

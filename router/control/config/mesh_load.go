@@ -195,7 +195,7 @@ func (l *meshLoader) checkUsers() {
 		size += len(u.Name) + userBytes
 		if size > meshdir.MaxVerifiers {
 			l.mistake(u.Pos, "the file has %d users, but only the first %d fit the limit of %s; "+
-				"use a saslUsersFile or an oauthProvider for so many",
+				"use a saslUsersFile or an oauthProvider for this many users",
 				len(l.users), i, schema.FormatBytes(meshdir.MaxVerifiers))
 			return
 		}

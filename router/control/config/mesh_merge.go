@@ -52,7 +52,7 @@ func (c *Config) WithStoredMesh() (*Config, Problems) {
 			problems = Problems{{Pos: Position{File: string(dir)}, Text: err.Error()}}
 		} else if merged, problems = c.WithMesh(m); merged != nil {
 			for _, p := range first {
-				p.Warning, p.Text = true, fmt.Sprintf("the router keeps version %d of the mesh configuration, because the newest does not fit: %s", m.Version, p.Text)
+				p.Warning, p.Text = true, fmt.Sprintf("the router keeps version %d of the mesh configuration, because the newest version cannot be used here: %s", m.Version, p.Text)
 				merged.Warnings = append(merged.Warnings, p)
 			}
 			return merged, nil

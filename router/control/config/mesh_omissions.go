@@ -88,7 +88,7 @@ func checkPolicyOmissions(before, after *Config) error {
 	}
 	for _, v := range before.Vhosts {
 		if !names[Hostname(v.Hostname)] {
-			return fmt.Errorf(moved, "vhost "+quoted(v.Hostname), "Keep it, without groups if it should refuse them")
+			return fmt.Errorf(moved, "vhost "+quoted(v.Hostname), "Keep the vhost; to refuse its clients, give it no groups")
 		}
 		for _, name := range v.names() {
 			if !names[name] {

@@ -41,7 +41,7 @@ func (st *State) CheckRollout(self string) string {
 		}
 	}
 	if !found {
-		return "the parameter self names no connector"
+		return "the query parameter self does not name a connector"
 	}
 	if alone {
 		st.joined.Store(true)

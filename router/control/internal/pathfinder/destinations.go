@@ -289,7 +289,7 @@ func (t *pathFinder) afterBroker(s *trace.Step, p passage) {
 	if t.visit(s, &p, "broker\x00"+t.name(p).Key()) {
 		t.enter(s, p)
 	} else {
-		s.Set(trace.Delivered, "loop: it gets the message again")
+		s.Set(trace.Delivered, "loop: the broker gets the message again")
 	}
 }
 

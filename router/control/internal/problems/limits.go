@@ -36,7 +36,7 @@ func addressLimits(s *Snapshot) (list []finding) {
 	}
 	if up := s.UplinkShortage; up.Links > 0 {
 		text := fmt.Sprintf("the interior router has no room for %s of edge router %s, "+
-			"whose addresses work only locally until it has. It says: %s", Count(up.Links, "link"), s.ID, up.Reason)
+			"so their addresses work only at the edge router until there is room. The interior router reports: %s", Count(up.Links, "link"), s.ID, up.Reason)
 		if c := up.Culprit; c.Links > 0 {
 			text += fmt.Sprintf(". The heaviest client is %s, with %s", ownerText(c.Owner), Count(c.Links, "link"))
 		}
@@ -73,7 +73,7 @@ func omittedProblem(router string, g omitted.Group) measure.Problem {
 			p.Advice = "Raise this router's memoryLimit, or close unused receivers at that router. See the addresses"
 		}
 	case omitted.RoutingMessages:
-		effect = fmt.Sprintf("it has dropped %s, and addresses become known late", Count(g.Count, "list"))
+		effect = fmt.Sprintf("it has dropped %s of addresses from the routing protocol, so addresses become known late", Count(g.Count, "list"))
 		if g.Router != "" {
 			effect += "; the last was from or for router " + Short(g.Router)
 			p.Peers = []string{g.Router}
@@ -101,7 +101,7 @@ func keyText(key string) string {
 func culpritText(s quota.Shortage) string {
 	c := s.Culprit
 	if c.Links == 0 {
-		return "No connection here has any of it"
+		return "No connection at this router counts towards that limit"
 	}
 	text := fmt.Sprintf("The heaviest here is %s, with %s", ownerText(c.Owner), s.Total.Amount(c.Held))
 	if c.UserHeld > c.Held {

@@ -38,13 +38,13 @@ func unreachableSites(s *Snapshot) (list []finding) {
 			Since: site.Since, Cause: routerCause(site.ID),
 			Text: fmt.Sprintf("site %s has joined the mesh, but router %s has no route to it", site.ID, s.ID),
 			Advice: "Start its router, or retire it with sluice mesh revoke " + measure.Argument(site.ID) +
-				". If it runs, see on its machine why it cannot connect",
+				". If its router is running, check its connectors on that machine",
 			Command: seeConnectors,
 		}
 		if r := s.refusalOfSite(site.ID); r != nil {
 			inContact = true
 			p.Text = fmt.Sprintf("site %s has joined the mesh, but router %s refuses it%s", site.ID, s.ID, refusalCause(r))
-			p.Advice, p.Command = "Correct the site or the rule. See all that it is refused", s.here(seeRefusals)
+			p.Advice, p.Command = "Correct the site or the rule. See the refusals", s.here(seeRefusals)
 			p.Cause, p.Explains = refusedCause(site.ID), []string{routerCause(site.ID)}
 		}
 		p.Text += s.heldMessages()

@@ -27,7 +27,7 @@ func lockedOutEdges(dir enroll.Dir, running, next *config.Config, closed []entit
 		}
 		caller := policy.Caller{Vhost: vhost, User: s.Name}
 		if why := noGroup(after, caller); why != "" && noGroup(before, caller) == "" {
-			effects = append(effects, entities.Effect{Sign: "-", What: who, Text: "it is not connected here now, and no longer could: " + why})
+			effects = append(effects, entities.Effect{Sign: "-", What: who, Text: "it is not connected here now, and would be refused if it connected: " + why})
 		}
 	}
 	return effects

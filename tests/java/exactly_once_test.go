@@ -40,7 +40,7 @@ func TestExactlyOnce(t *testing.T) {
 func moveUnderCrashes(t *testing.T, broker *brokerProcess, d *deployment, from, to string) {
 	startApplication := func() *jvm {
 		return startJVM(t, cheap, "sluice.spring.Application", "--spring.main.banner-mode=off",
-			"--amqp.url=failover:(amqp://"+d.near+")?jms.forceSyncSend=true&failover.maxReconnectDelay=500", "--from="+from, "--to="+to)
+			"--amqp.url=failover:(amqp://"+d.near+")?failover.maxReconnectDelay=500", "--from="+from, "--to="+to)
 	}
 	application := startApplication()
 	defer func() { application.kill() }()

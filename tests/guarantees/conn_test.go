@@ -39,6 +39,7 @@ type conn struct {
 
 	yieldsCredit  bool // the router may lower its credit
 	expectsHangUp bool // the router is told to disconnect it
+	awaitsClose   bool // it is Qpid JMS, and the router has sent no close frame yet
 
 	throttled bool // the reader takes only as many frames from the socket as allowance says
 	allowance int
@@ -73,6 +74,7 @@ func (r *run) dial(name string, at site, role config.Role, desired ...amqp.Symbo
 		open.DesiredCapabilities = []amqp.Symbol{"sole-connection-for-container"}
 	}
 	if at.qpidJMS {
+		c.awaitsClose = true
 		open.Properties, _ = encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("product"), Value: "QpidJMS"}})
 	}
 	if at.quarkus {
@@ -236,6 +238,7 @@ func (c *conn) handle(channel uint16, body []byte) error {
 		})
 	case frames.PerformativeClose:
 		answered := c.closing
+		c.awaitsClose = false
 		err := decoded(body, func(f *frames.Close, _ []byte) {
 			for _, l := range c.links {
 				l.end(f.Error)

@@ -98,6 +98,7 @@ func (s *jmsSender) poll(m *mixed) {
 		}
 		return
 	case !connected && len(m.live) > 0:
+		s.checkDisconnect(m)
 		s.connect(m, pick(m.recovery.rng, m.live))
 	case !connected:
 	case s.link.ended && slices.Contains(m.live, s.link.conn.router):
@@ -107,6 +108,13 @@ func (s *jmsSender) poll(m *mixed) {
 		s.send(m)
 	}
 	m.after(300*time.Millisecond, func() { s.poll(m) })
+}
+
+// checkDisconnect checks that a running router has not hung up on Qpid JMS, whose producer could then hang.
+func (s *jmsSender) checkDisconnect(m *mixed) {
+	if l := s.link; l != nil && l.conn.awaitsClose && slices.Contains(m.live, l.conn.router) {
+		m.violation("Qpid JMS disconnected without a close", "%s by target %q", s.name, s.target)
+	}
 }
 
 func (s *jmsSender) connect(m *mixed, at *bubble.Router) {

@@ -24,7 +24,7 @@ func TestUpgradeRemediesLoad(t *testing.T) {
 		{"distribution stallTimeoutSeconds workQueue", "address: {prefix: q, %s}"},
 		{"capabilities", broker + "address: {prefix: q, waypoint: true}\nautoLink: {address: q, direction: out, connection: broker, %s}"},
 		{"direction", broker + "linkRoute: {prefix: q, connection: broker, %s}"},
-		{"allowUserIdProxy allowManagementChanges sourcePattern", policy + "vhost: {hostname: v, groups: {g: {users: u, remoteHosts: '*', %s}}}"},
+		{"allowUserIdProxy allowManagementChanges allowSharedSubscriptions sourcePattern", policy + "vhost: {hostname: v, groups: {g: {users: u, remoteHosts: '*', %s}}}"},
 		{"tenant", policy + "listener: {multiTenant: true}\nvhost: {hostname: v, %s}"},
 		{"enableVhostPolicy", "vhost: {hostname: v}\npolicy: {%s}"},
 		{"timestampFormat managementFileAccess shutdownTimeoutSeconds", "router: {mode: interior, id: A, %s}"},

@@ -53,7 +53,7 @@ var incidents = []incident{
 	{
 		name: "slow workers, and a failing one", before: func(p *plant) {
 			for i := range 5 {
-				p.work(2*time.Second, i == 0)
+				p.work(2037*time.Millisecond, i == 0)
 			}
 		},
 		single: `slow-subscriber: Workers of "jobs" do not keep up`, mesh: `slow-subscriber: Workers of "jobs" do not keep up`,
@@ -62,8 +62,8 @@ var incidents = []incident{
 		name: "hung worker", before: func(p *plant) { p.work(time.Hour, false) },
 		single: `stuck-receiver: Stuck receiver on "jobs"`, mesh: `stuck-receiver: Stuck receiver on "jobs"`,
 	},
-	{
-		name: "slow workers", before: func(p *plant) { p.work(time.Second, false); p.work(time.Second, false) },
+	{ // with whole seconds, each of the router's samples would fall exactly between two jobs
+		name: "slow workers", before: func(p *plant) { p.work(1037*time.Millisecond, false); p.work(1091*time.Millisecond, false) },
 		single: `slow-subscriber: Workers of "jobs" do not keep up`, mesh: `slow-subscriber: Workers of "jobs" do not keep up`,
 	},
 	{

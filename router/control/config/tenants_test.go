@@ -33,10 +33,10 @@ func TestTenantWarnings(t *testing.T) {
 		{"multiTenant: true", logins, acme + ", " + operators, unconfined},
 		{"multiTenant: true", logins, operators, `vhost "$default" are tenants`},
 		{"multiTenant: true, authenticatePeer: true", "", strings.Replace(operators, "ops", "anonymous", 1), ""},
-		{"", logins, declared + ", " + strings.Replace(everybody, "sources: '*'", "sources: acme/*", 1), "get out"},
+		{"", logins, declared + ", " + strings.Replace(everybody, "sources: '*'", "sources: acme/*", 1), "can leave their tenant"},
 		{"", logins, declared + ", " + strings.Replace(everybody, "sources: '*'", "sources: news", 1), ""},
 		{"", logins, acme + ", " + everybody, ""},
-		{"", logins, declared + ", " + everybody, `get out by requesting vhost "$default"`},
+		{"", logins, declared + ", " + everybody, `can leave their tenant by requesting vhost "$default"`},
 		{"", logins, strings.Replace(acme, "users:", "tenant: true, users:", 1), "tenant cannot be set for one group"},
 		{"", logins, strings.Replace(declared, "true", "null", 1), "tenant has no value"},
 	} {
@@ -95,7 +95,7 @@ func TestOneLoginForTwoTenants(t *testing.T) {
 		{pinned("saslUsersFile: /etc/users", "saslUsersFile: /etc/./users"), tenant + open, unlisted},
 		{pinned(passwords, passwords), tenant + open, unlisted},
 		{pinned(certificates, certificates), tenant + open, unlisted},
-		{pinned(passwords, passwords), open, "get out"},
+		{pinned(passwords, passwords), open, "can leave their tenant"},
 		{pinned("sslProfile: tls, "+passwords, "sslProfile: tls, saslUsersFile: others"), tenant + open, ""},
 		{pinned("", ""), tenant + open, ""},
 	} {

@@ -199,7 +199,7 @@ func TestReadyAloneOnlyIfNoPeerExists(t *testing.T) {
 		m.start("rome", alsoTo("rome")...)
 		check := m.routers["rome"].Inside().CheckRollout
 		m.says(check("rome"), "has not joined")
-		m.says(check("typo"), "names no connector")
+		m.says(check("typo"), "does not name a connector")
 		for _, err := range []error{&net.DNSError{IsNotFound: true}, os.ErrDeadlineExceeded} { // and stays ready while the peer starts
 			m.ports.Store("paris:1", err)
 			time.Sleep(5 * time.Second)

@@ -17,6 +17,28 @@ type backoff struct {
 // denied is the Lost event for a proxy that the interior router's policy forbids.
 type denied struct{ Lost }
 
+// policyChanged is the event that the interior router may now allow proxies that it has denied.
+type policyChanged struct{}
+
+func (policyChanged) event() {}
+
+// RetryDenied shortens the backoff of the links that the interior router's policy has refused. Call it when that policy may
+// have changed.
+func (a *Agent) RetryDenied() { a.tell(news{event: policyChanged{}}) }
+
+// restartDeniedBackoffs gives each denied proxy the shortest delay again. If the interior router gets the new policy later
+// than this router, a further attempt follows soon.
+func (e *Engine) restartDeniedBackoffs() {
+	for key, s := range e.addresses {
+		for d, b := range s.backoff {
+			if b != nil && b.denied && e.backsOff(s, uplink.Direction(d)) {
+				b.until, b.delay = e.now.Add(lostTime), lostTime
+				e.awaitBackoffs(key, s)
+			}
+		}
+	}
+}
+
 // endDiscovery is the action that notifies an address that no receivers behind the uplink will be reported, so that its
 // senders need not wait.
 type endDiscovery struct{ key string }

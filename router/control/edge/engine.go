@@ -101,6 +101,8 @@ func (e *Engine) Step(now time.Time, ev Event) {
 		e.lost(ev, false)
 	case denied:
 		e.lost(ev.Lost, true)
+	case policyChanged:
+		e.restartDeniedBackoffs()
 	case Removed:
 		if s := e.proxy(ev.Uplink, ev.Proxy); s != nil {
 			e.answered(s, ev.Proxy.Direction)

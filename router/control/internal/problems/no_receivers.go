@@ -12,8 +12,8 @@ import (
 )
 
 // allowTarget is the advice for an address to which an edge router may not send.
-const allowTarget = "If its receivers are at other routers, add it to the targets of this router's user group. " +
-	"Otherwise start a receiver here"
+const allowTarget = "If its receivers are at other routers, add it to the targets of this router's user group in the interior " +
+	"routers' policy; for a site, do that with sluice mesh apply. Otherwise start a receiver here"
 
 // localReceiverGrace is how long after a forbidden sender its receiver may attach at the same site. The interior router
 // also refuses addresses that are used only within a site, which is no problem.

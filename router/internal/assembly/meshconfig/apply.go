@@ -81,6 +81,9 @@ func (r *Router) ApplyDocument(dir enroll.Dir, d *enroll.Document) error {
 	if changes := tx.Summary(); err == nil && len(changes) > 0 {
 		logging.Notice(&r.Log).Int64("version", d.Version).Msg("mesh configuration applied: " + strings.Join(changes, "; "))
 		r.logNewWarnings(tx.File.Warnings, known)
+		if r.State.Agent != nil {
+			r.State.Agent.RetryDenied()
+		}
 	}
 	return err
 }

@@ -62,8 +62,12 @@ var incidents = []incident{
 		name: "hung worker", before: func(p *plant) { p.work(time.Hour, false) },
 		single: `stuck-receiver: Stuck receiver on "jobs"`, mesh: `stuck-receiver: Stuck receiver on "jobs"`,
 	},
-	{ // with whole seconds, each of the router's samples would fall exactly between two jobs
-		name: "slow workers", before: func(p *plant) { p.work(1037*time.Millisecond, false); p.work(1091*time.Millisecond, false) },
+	{
+		name: "slow workers at the hub", before: func(p *plant) { p.workerAt = "A"; p.work(3*time.Second, false); p.work(3*time.Second, false) },
+		mesh: `slow-subscriber: Workers of "jobs" do not keep up`,
+	},
+	{ // with whole seconds, the router's samples fall between two jobs, when no large message may be waiting
+		name: "slow workers", before: func(p *plant) { p.work(time.Second, false); p.work(time.Second, false) },
 		single: `slow-subscriber: Workers of "jobs" do not keep up`, mesh: `slow-subscriber: Workers of "jobs" do not keep up`,
 	},
 	{

@@ -117,7 +117,11 @@ func (p *pace) continues(now time.Time) bool {
 	if now.Sub(p.lastBehind) >= maxGap {
 		return false
 	}
-	return p.reported || p.address.Distribution != forward.Multicast && p.address.View().Wanted > 0
+	if p.reported || p.address.Distribution == forward.Multicast {
+		return p.reported
+	}
+	// A sender's large messages come one at a time, so none may be waiting while the workers have no credit to spare.
+	return p.address.View().Wanted > 0 || p.address.Measure().Credit == 0
 }
 
 // isSlow reports whether the receiver makes progress, but has been behind for the duration age. If the address allows a

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os/signal"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -308,11 +309,14 @@ func (s *sending) of(n uint64) string {
 func (s *sending) verdict(ctx context.Context, err error) error {
 	switch {
 	case context.Cause(ctx) == errTimeout:
+		text := s.progress()
 		if cause := <-s.timedOut; cause != "" {
-			s.noCredit = false // the cause replaces the guess that there is no receiver
-			return command.Messagesf("no progress for %v: %s. %s", s.timeout, s.progress(), cause)
+			text, _, _ = strings.Cut(text, "; no receiver takes") // the cause replaces that guess
+			text += ". " + cause
+		} else if s.diagnoser.asksOnlyOwnRouter() {
+			text += `. The cause may be at another router; run "sluice stat problems --all" where that is allowed`
 		}
-		return command.Messagesf("no progress for %v: %s", s.timeout, s.progress())
+		return command.Messagesf("no progress for %v: %s", s.timeout, text)
 	case ctx.Err() != nil && err != nil:
 		return command.Messagesf("interrupted: %s", s.progress())
 	case err != nil:

@@ -52,7 +52,10 @@ func Diagnose(ctx context.Context, routers []Router, address string) (string, er
 	if err := look.Run(ctx, routers); err != nil {
 		return "", err
 	}
-	effects := slices.DeleteFunc(slices.Clone(all), func(i *item) bool { return i.problem.address != address })
+	effects := slices.DeleteFunc(slices.Clone(all), func(i *item) bool {
+		// Jobs that were given up in the past do not block a sender now.
+		return i.problem.address != address || i.problem.kind == measure.GivenUpJobs
+	})
 	for _, root := range rootCauses(all) {
 		if slices.ContainsFunc(effects, func(i *item) bool { return root.problem.accountsFor(i.problem) }) {
 			return root.problem.summary, nil

@@ -16,7 +16,7 @@ import (
 
 // This file tracks one retry round of a message at a shared subscription or work queue, both of which offer a failed message
 // to their other receivers. It records which workers (receivers) have refused (released or modified) the message, and how
-// long it has waited for the others. job_attempts.go decides when a round ends, and what follows.
+// long the message has waited for the other workers. job_attempts.go decides when a round ends, and the message's next state.
 //
 // A worker is represented by the egress queue (Outlet) that leads to it, which may also lead to a router with several
 // workers. A sweep is the address's periodic check, once a second. A round has no lock, and only the current owner of its

@@ -4,8 +4,8 @@ import "sluice/buffers"
 
 // This file supports links whose credit follows that of an address's receivers, such as the links of an edge connection.
 // Prefetch sizes their credit. A Supply grants the credit of the local receivers to other interior routers, and keeps a
-// ledger (a credit account) for each. Its methods here describe the messages that those routers have. Both types are guarded
-// by the lock of the address. Times are in nanoseconds.
+// ledger (a credit account) for each. The Supply methods here describe the messages that those routers have. Both types are
+// guarded by the lock of the address. Times are in nanoseconds.
 
 // A Prefetch estimates how many messages the destinations of an address will take while a message is in transit on one
 // incoming link of an edge connection. The link gets that much credit beyond the destinations' free credit. This is the

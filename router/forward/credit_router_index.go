@@ -7,8 +7,8 @@ import (
 
 // A routerIndex avoids a scan of all remote destinations of an address for each message. Of the many destinations at peer
 // sluice routers, few can take a message: those that have granted credit, and the nearest, which may get a message without
-// credit. The index finds the nearest, and the address's credit.Demand, which asks those routers for credit, knows the
-// others.
+// credit. The index finds the nearest destinations. The address's credit.Demand, which asks the routers for credit, knows
+// which destinations have granted it.
 //
 // It is guarded by the lock of the address. The methods put and drop may be called on nil.
 type routerIndex struct {

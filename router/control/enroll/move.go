@@ -26,7 +26,7 @@ const (
 
 	connectGrace = 5 * time.Second // for a site whose router has only just started
 	moveAttempts = 3
-	maxOffers    = 8 // several are kept, because the requests of a killed command may overtake those of the next
+	maxOffers    = 8 // several are kept, because a killed command's requests may overtake the next command's
 )
 
 // An offer is a site's key for one transfer.

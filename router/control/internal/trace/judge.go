@@ -106,8 +106,8 @@ func (w *walk) finish() *Result {
 	return r
 }
 
-// handover describes the receivers or brokers to which the routers would pass the message. The routers cannot know its
-// outcome, or what a broker does with it.
+// handover describes the receivers or brokers to which the routers would pass the message. The routers cannot know the
+// message's outcome, or how a broker would route it.
 func handover(root *Step) string {
 	first := firstEnds(root)
 	text := "can reach " + first.String() + ", which may still reject or release it."

@@ -15,7 +15,7 @@ import (
 func TestAccessExamplesCombine(t *testing.T) {
 	mesh := regexp.MustCompile(`(?m)^user:.*`).ReplaceAllString(blocks(Guide("mesh-configuration"))[0].text, "")
 	var all config.Config
-	for _, c := range loaded(t, "access", Guide("access")+"```yaml\n"+mesh+"```\n") {
+	for _, c := range loaded(t, "access", Guide("access")+Guide("tenants")+"```yaml\n"+mesh+"```\n") {
 		all.Policy = c.Policy
 		all.Listeners = append(all.Listeners, c.Listeners...)
 		all.Providers = append(all.Providers, c.Providers...)

@@ -25,6 +25,8 @@ func TenantPrefix(vhost string) (string, *amqp.Error) {
 
 // confine restricts a tenant to the actions listed here, and refuses all others. It returns two forms of text: own, as the
 // tenant and its groups write it, and full, as the rest of the mesh knows it.
+//
+// The property x-opt-qd.address of a dynamic node names an address of the tenant, either by its short or by its full name.
 func (p Principal) confine(action Action, text string) (own, full string, err *amqp.Error) {
 	if p.Tenant == "" {
 		return text, text, nil

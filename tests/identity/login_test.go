@@ -17,7 +17,7 @@ import (
 // router starts a router with the configuration of the guide, whose users come from the provider.
 func router(t testing.TB, p *provider) *harness.Binary {
 	t.Helper()
-	guide, err := os.ReadFile("../../deploy/guide/access.md")
+	guide, err := os.ReadFile("../../deploy/guide/tenants.md")
 	must(t, err)
 	_, text, _ := strings.Cut(string(guide), "```yaml\noauthProvider:")
 	text, _, _ = strings.Cut("oauthProvider:"+text, "```")

@@ -9,6 +9,18 @@ import (
 // CheckOmissions returns an error if replacing current by m would widen access because m leaves out a policy setting, a
 // vhost, a vhost's attribute tenant, or an unavailable address. It does not judge the settings that m states explicitly,
 // such as the groups of a vhost.
+//
+// These omissions are refused, even with --yes or --dry-run:
+//
+//   - Leaving out enableVhostPolicy while it is on would turn authorization off. To do that on purpose, set it to false.
+//   - Leaving out a vhost, one of its aliases, defaultVhost or enableVhostNamePatterns would give clients another vhost's
+//     rights, if a default vhost or name patterns remain. To do that on purpose, state the attribute. A vhost can be removed
+//     with --force, or kept without groups so that it refuses its clients.
+//   - Leaving out tenant would let the vhost's clients reach other tenants. To do that on purpose, set it to false.
+//   - Leaving out an address with the distribution unavailable would open the address. To do that on purpose, give it
+//     another distribution.
+//
+// Only the two shared versions are compared, so a policy or a default vhost in a site's own file is not covered.
 func (m *Mesh) CheckOmissions(current *Mesh) error {
 	before, problems := new(Config).WithMesh(current)
 	if before == nil {

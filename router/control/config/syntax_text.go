@@ -8,7 +8,7 @@ import (
 	"sluice/router/control/files"
 )
 
-// Rules for text that hold in all three syntaxes.
+// Rules for text that hold in all three syntaxes. Text stays as written, so "id: 0123" keeps its zero.
 
 func trimLeft(text string) string  { return strings.TrimLeftFunc(text, files.IsSpace) }
 func trimRight(text string) string { return strings.TrimRightFunc(text, files.IsSpace) }

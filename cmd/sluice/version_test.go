@@ -95,7 +95,7 @@ func TestVersionWithoutACheckout(t *testing.T) {
 func TestChartAndGuideNameTheRelease(t *testing.T) {
 	for file, want := range map[string]string{
 		"kubernetes/sluice/Chart.yaml": "\nversion: " + release,
-		"guide/install.md":             "\n| " + strings.TrimSuffix(release, ".0") + " |",
+		"guide/upgrades.md":            "\n| " + strings.TrimSuffix(release, ".0") + " |",
 	} {
 		text, err := os.ReadFile("../../deploy/" + file)
 		noError(t, err)

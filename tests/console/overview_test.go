@@ -77,10 +77,10 @@ func TestGuideSearch(t *testing.T) {
 	b.WaitFor("The sluice guide")
 	for range 2 { // the second time, the section is open already
 		b.Do(chromedp.SendKeys("input[type=search]", "poison"))
-		b.WaitFor("Delivery: Retries and poison messages")
+		b.WaitFor("Work queues: Retries and poison messages")
 		atBothWidths(t, b, "search")
-		b.Click("Delivery: Retries and poison messages")
-		b.WaitFor("Have workers reject a poison message")
+		b.Click("Work queues: Retries and poison messages")
+		b.WaitFor("is a job that can never succeed")
 	}
 	b.Do(chromedp.SendKeys("input[type=search]", "/../<b>xyzzy%"))
 	b.WaitFor("Nothing in the guide matches")

@@ -12,4 +12,7 @@
 // Filters and messages both come from clients, so size, depth and the work for
 // one message are bounded. Work is counted in steps. A caller bounds their sum with
 // Message.Limit, or spreads it over several calls with a Cursor.
+//
+// In a selector, dividing an integer by zero matches nothing. SQL filters lack the
+// constants INF and NAN, and language tags.
 package filter

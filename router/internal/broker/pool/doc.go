@@ -9,4 +9,7 @@
 //
 // A broker that has connected to a listener cannot be dialed, so its pool has only the primary.
 // A link holds a Lease from before its attach until its end. Messages never touch the pool.
+//
+// At a broker that allows one connection for each container ID, durable links and transactions stay on the primary.
+// The connector's hostname applies to all connections of its pool, also after a failover or a redirect.
 package pool

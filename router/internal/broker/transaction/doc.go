@@ -20,5 +20,11 @@
 //	table.go        the transactions of one connection
 //	transaction.go  one transaction, with its work
 //
+// A broker's transaction is rolled back if one of its messages is for a plain address without a receiver. So is a local
+// one, if the address is a work queue or releases messages while it has no receiver. Topics and reply addresses need no
+// receiver. If a broker commits although it has rejected a message, the commit fails with amqp:internal-error. If the
+// coordinator link or the connection ends during a commit, the outcome is unknown: messages for plain addresses are then
+// forwarded, and messages that were accepted from plain addresses are delivered again.
+//
 // Everything is guarded by the lock of the client's connection, and callbacks run under it.
 package transaction

@@ -7,7 +7,10 @@ const [directory, address, ...urls] = process.argv.slice(2);
 
 /** @param {URL} url */
 async function sendUntilDisconnected(url) {
-  const connection = rhea.connect({ host: url.hostname, port: Number(url.port || 5672), reconnect: false, idle_time_out: 15000 });
+  const connection = rhea.connect({
+    host: url.hostname, port: Number(url.port || 5672), reconnect: false, idle_time_out: 15000,
+    session_buffer_size: 100000, // by default, rhea stops 2,048 messages after one that is still being retried
+  });
   const sender = connection.open_sender(address);
   /** @type {Map<import("rhea").Delivery, string>} */
   const inFlight = new Map(); // empty for each connection, so what had no outcome is resent

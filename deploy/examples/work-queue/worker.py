@@ -5,13 +5,23 @@ import time
 from proton.utils import BlockingConnection
 
 name, seconds = sys.argv[1:]
+
+
+def make_thumbnail(file):
+    time.sleep(float(seconds))  # the work, which raises ConnectionError if the database is down
+
+
 connection = BlockingConnection("amqp://127.0.0.1:5672")
 receiver = connection.create_receiver("thumbnails", credit=0)  # no prefetch: receive() asks for one job
 while True:
     job = receiver.receive(timeout=None)
     print(f"{name} takes {job.body}, attempt {job.delivery_count + 1}", flush=True)
-    if isinstance(job.body, str) and job.body.endswith(".png"):
-        time.sleep(float(seconds))  # the work
-        receiver.accept()
+    if not (isinstance(job.body, str) and job.body.endswith(".png")):
+        receiver.reject()  # it can never succeed
+        continue
+    try:
+        make_thumbnail(job.body)
+    except ConnectionError:
+        receiver.release()  # it may succeed later, so the router tries it again
     else:
-        receiver.reject()
+        receiver.accept()

@@ -122,7 +122,7 @@ func (m *mixed) compareBalances(k *kind, got links.BalanceCounts, want clientBal
 	if m.hadUnsettledTimeout || m.patience && k.fansOut() { // a receiver may still accept what its router has given up
 		want.accepted -= min(want.accepted, got.Ended[links.FateModified]+got.Ended[links.FateDropped])
 	}
-	if m.presettled && k.fansOut() && strings.Contains(m.topology, "U") { // stat.md: "Loss at a later router"
+	if m.presettled && k.fansOut() && strings.Contains(m.topology, "U") { // package traffic: "Loss at a later router"
 		want.receipts += got.Ended[links.FateExpired] + got.Ended[links.FateDropped] + m.discardedDownstream(k)
 	}
 	if !m.departures { // a receiver that leaves does not read all that it was sent

@@ -12,7 +12,8 @@ import (
 	"sluice/router/control/files"
 )
 
-// A reloader reads its configuration files again.
+// A reloader reads its configuration files again. At a site, the reply to RELOAD also identifies a file with the error texts
+// that managementFileAccess withholds, so that a command that can read the site's directory can show them.
 type reloader interface {
 	// ReloadFiles returns nil if the router has no configuration files.
 	ReloadFiles(fileAccess bool) *ReloadResult

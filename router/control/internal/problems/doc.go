@@ -5,4 +5,19 @@
 // a link or an address.
 //
 // To add a problem, declare its kind in package measure, add its facts to Snapshot, and add a row to the table.
+//
+// Some rules have exceptions that the guide leaves out, because the problem's own text says what to do:
+//
+//   - An edge router that may not send to an address reports "No receiver" instead if a receiver at its own site has had
+//     messages from the address, since that receiver has probably stopped.
+//   - While jobs are within their address's unsettledTimeoutSeconds, a backlog counts as slow workers only if the jobs are short
+//     and the workers' router sees the backlog grow.
+//   - A topic counts as misspelt if it differs from a subscribed topic by one letter, not the last, in a word of four or more.
+//   - A persistent refusal does not count one client's single burst of requests for different addresses. A peer that leaves
+//     before it chooses a SASL mechanism is a problem from the third time on. Timeouts are not refusals, except that of an idle
+//     receiver.
+//   - Only the interior router reports drift from an edge site, or from an edge router under a policy. Sites report drift after
+//     5 s. Settings beyond 2 MiB are not compared.
+//   - Where problems are folded, the entry of a lost router includes the addresses whose senders began to wait or fail within
+//     30 s of the loss.
 package problems

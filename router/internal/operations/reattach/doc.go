@@ -11,4 +11,16 @@
 //
 // Resume without Switch abandons the change. A router does that itself if the command stops sending requests. A router
 // switches by itself if the address is idle and no client can notice (handover.go).
+//
+// Clients see these special cases:
+//
+//   - Other addresses of a disconnected receiver keep their messages as for a polling consumer. They expect the receiver back for
+//     10 s, or for 2 s if a broker feeds them or they have JMS subscribers. Reply addresses do not wait, nor do addresses with a
+//     fallback or "withoutReceiver: release", nor closest addresses at an edge router.
+//   - A JMS consumer gets again what it had prefetched, including the job on which it was working.
+//   - The two seconds for which senders wait are too short for a subscriber that first waits for a sender of its own.
+//   - If the change is abandoned, senders are still disconnected. They are only detached if messages wait for a receiver on the
+//     same connection.
+//   - Anonymous senders stay attached. Brokers and the sluice commands are not disconnected; their links end with
+//     amqp:link:detach-forced. A pre-settled sender that ignores the drain gets that error before it is disconnected.
 package reattach

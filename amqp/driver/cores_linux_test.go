@@ -165,7 +165,15 @@ func TestLoop_SpreadsALongBatch(t *testing.T) {
 }
 
 // BenchmarkOverlap reports how many reads are under way at once, on average, while three quarters of the connections
-// have input. Run it with -cpu 2,8,32.
+// have input. It simulates a server with many cores: each read occupies a processor without using a core.
+//
+//	go test ./amqp/driver -run none -bench Overlap/./400 -cpu 2,8,32 -benchtime 10000x -count 5
+//
+// On two real cores, which limit the result with 32 processors, that command gave:
+//
+//	busy connections   2 processors     8    32
+//	              64            1.8   7.2    13
+//	           2,000            1.8   7.1    21
 func BenchmarkOverlap(b *testing.B) {
 	for _, connections := range []int{64, 2000} {
 		for _, cost := range []time.Duration{100 * time.Microsecond, 400 * time.Microsecond} {

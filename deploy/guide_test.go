@@ -20,7 +20,7 @@ import (
 	"sluice/router/control/schema"
 )
 
-// pages are the README and the chapters of the guide, by their paths from here.
+// pages are the README, the older upgrade steps and the chapters of the guide, by their paths from here.
 func pages(t *testing.T) map[string]string {
 	t.Helper()
 	files, err := filepath.Glob("guide/*.md")
@@ -28,7 +28,7 @@ func pages(t *testing.T) map[string]string {
 		t.Fatalf("%d chapters, %v", len(files), err)
 	}
 	texts := make(map[string]string)
-	for _, file := range append(files, "../README.md") {
+	for _, file := range append(files, "../README.md", "UPGRADING.md") {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -77,7 +77,7 @@ func TestLinks(t *testing.T) {
 func TestSourcePaths(t *testing.T) {
 	path := regexp.MustCompile("`((?:amqp|buffers|cmd|deploy|links|router|tests)/[\\w./*-]+)`")
 	for page, text := range pages(t) {
-		if page == "guide/upgrades.md" { // it names packages of earlier releases
+		if page == "UPGRADING.md" { // it names packages of earlier releases
 			continue
 		}
 		for _, m := range path.FindAllStringSubmatch(text, -1) {
@@ -101,7 +101,7 @@ func anchors(text string) (names []string) {
 func TestIndex(t *testing.T) {
 	texts := pages(t)
 	for page := range texts {
-		if name := filepath.Base(page); name != "README.md" && !strings.Contains(texts["guide/README.md"], "]("+name+")") {
+		if name := filepath.Base(page); name != "README.md" && name != "UPGRADING.md" && !strings.Contains(texts["guide/README.md"], "]("+name+")") {
 			t.Errorf("guide/README.md does not name %s", name)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"sluice/router/control/config"
 )
 
-// Each setting that upgrades.md spells out loads in the kind of deployment for which it is advised.
+// Each setting that upgrades.md or UPGRADING.md spells out loads in the kind of deployment for which it is advised.
 func TestUpgradeRemediesLoad(t *testing.T) {
 	const (
 		policy = "policy: {enableVhostPolicy: true}\n"
@@ -37,7 +37,7 @@ func TestUpgradeRemediesLoad(t *testing.T) {
 			deployments[attribute] = append(deployments[attribute], d.text)
 		}
 	}
-	settings := regexp.MustCompile("`((\\w+): [^`]+)`").FindAllStringSubmatch(Guide("upgrades"), -1)
+	settings := regexp.MustCompile("`((\\w+): [^`]+)`").FindAllStringSubmatch(Guide("upgrades")+pages(t)["UPGRADING.md"], -1)
 	if len(settings) == 0 {
 		t.Fatal("the page has no settings")
 	}

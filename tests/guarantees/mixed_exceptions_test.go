@@ -14,7 +14,8 @@ import (
 )
 
 // An exception is a reason why a message need not arrive. It applies only on the path and for the time of its cause.
-// A new one needs a scenario test, and a sentence in the guide.
+// A new one needs a scenario test, and a sentence in a comment beside the code. It enters the guide only if a user must act
+// differently because of it.
 
 // exception names the first that applies to a message whoever its receivers are; empty for none.
 func (m *mixed) exception(msg *message) string {

@@ -11,13 +11,11 @@ import (
 )
 
 // decodeMessage decodes payload into m. If go-amqp cannot decode the message, decodeMessage removes the footer, which no
-// command prints, converts the values to types that go-amqp supports, and tries again.
+// command prints, converts the values to types that go-amqp supports, and tries again. An error leaves m unchanged.
 func decodeMessage(m *goamqp.Message, payload []byte) error {
-	empty := *m
-	if m.UnmarshalBinary(payload) == nil {
+	if unmarshal(m, payload) == nil {
 		return nil
 	}
-	*m = empty
 	full, err := messaging.DecodeMessage(payload)
 	if err != nil {
 		return err
@@ -33,7 +31,52 @@ func decodeMessage(m *goamqp.Message, payload []byte) error {
 	if payload, err = full.Append(nil); err != nil {
 		return err
 	}
+	return unmarshal(m, payload)
+}
+
+// maxUnchecked is the size in bytes up to which a value cannot nest deeply enough to overflow the stack in go-amqp, which
+// does not limit its recursion.
+const maxUnchecked = 64 << 10
+
+// unmarshal is m.UnmarshalBinary, except that it never crashes, and that an error leaves m unchanged.
+func unmarshal(m *goamqp.Message, payload []byte) (err error) {
+	empty := *m
+	defer func() {
+		if p := recover(); p != nil { // for example, a described list as a map key
+			err = fmt.Errorf("%v", p)
+		}
+		if err != nil {
+			*m = empty
+		}
+	}()
+	if len(payload) > maxUnchecked {
+		if err := checkNesting(payload); err != nil {
+			return err
+		}
+	}
 	return m.UnmarshalBinary(payload)
+}
+
+// checkNesting fails if a large compound section is malformed, or nested more deeply than package encoding allows.
+func checkNesting(payload []byte) error {
+	limits := encoding.Limits{Elements: len(payload), Bytes: len(payload)}
+	for d := encoding.NewLimitedDecoder(payload, limits); d.Len() > 0; {
+		if _, err := d.Descriptor(); err != nil {
+			return err
+		}
+		value, err := d.Raw()
+		if err != nil {
+			return err
+		}
+		if len(value) <= maxUnchecked || value[0]>>4 == 0xb { // §1.2: binary, string or symbol
+			continue
+		}
+		compound := encoding.NewLimitedDecoder(value, limits)
+		if _, err := compound.Any(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // simplify turns chars, decimals and compound map keys into text, and arrays and described values into lists.

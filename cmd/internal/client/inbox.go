@@ -15,6 +15,7 @@ import (
 
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
 )
 
 // An Inbox decodes the messages of a connection that has exactly one receiver.
@@ -56,13 +57,25 @@ func (in *Inbox) noteAttach(body []byte) {
 // Receive replaces receiver.Receive. Values that go-amqp cannot represent arrive as text.
 // The credit that an aborted delivery has used is issued again.
 func (in *Inbox) Receive(ctx context.Context, receiver *goamqp.Receiver) (*goamqp.Message, error) {
+	r, err := in.ReceiveAny(ctx, receiver)
+	if err == nil {
+		err = r.Undecodable()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.Message, nil
+}
+
+// ReceiveAny is like Receive, but includes the encoded message, and also returns a message that cannot be decoded.
+func (in *Inbox) ReceiveAny(ctx context.Context, receiver *goamqp.Receiver) (Received, error) {
 	for {
 		m, err := receiver.Receive(ctx, nil)
 		if err != nil {
-			return nil, err
+			return Received{}, err
 		}
 		if d := in.pop(); !d.aborted {
-			return decoded(m, d.payload)
+			return decoded(m, d.payload), nil
 		}
 		_ = receiver.IssueCredit(1) // fails if go-amqp manages the credit, in which case go-amqp replenishes it
 		if in.OnAbort != nil {
@@ -85,11 +98,28 @@ func (in *Inbox) pop() delivery {
 	return d
 }
 
-func decoded(m *goamqp.Message, payload []byte) (*goamqp.Message, error) {
-	if err := decodeMessage(m, payload); err != nil {
-		return nil, fmt.Errorf("%w, so it was not accepted: %w; check its sender", ErrUndecodable, err)
+// Received is a message together with its encoding.
+type Received struct {
+	*goamqp.Message
+	Payload     []byte
+	DecodeError error // if not nil, Message can be settled, but has at most the sections up to the properties
+}
+
+func decoded(m *goamqp.Message, payload []byte) Received {
+	err := decodeMessage(m, payload)
+	if err != nil {
+		envelope, _ := messaging.Scan(payload, messaging.SectionProperties)
+		_ = decodeMessage(m, payload[:envelope.Rest]) // a failure leaves m empty
 	}
-	return m, nil
+	return Received{Message: m, Payload: payload, DecodeError: err}
+}
+
+// Undecodable returns an error that wraps ErrUndecodable, or nil if the message has been decoded.
+func (r Received) Undecodable() error {
+	if r.DecodeError == nil {
+		return nil
+	}
+	return fmt.Errorf("%w, so it was not accepted: %w; check its sender", ErrUndecodable, r.DecodeError)
 }
 
 // ErrUndecodable is an error of Receive that leaves the link attached.

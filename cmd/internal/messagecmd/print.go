@@ -29,6 +29,11 @@ func (r *reporter) printOrRelease(ctx context.Context, receiver *goamqp.Receiver
 	} else {
 		_, err = fmt.Fprintln(r.stdout, r.text(m))
 	}
+	return releaseIfUnwritten(ctx, receiver, m, err)
+}
+
+// releaseIfUnwritten releases m and returns an error that wraps errOutput, if err, the result of printing m, is not nil.
+func releaseIfUnwritten(ctx context.Context, receiver *goamqp.Receiver, m *goamqp.Message, err error) error {
 	if err == nil {
 		return nil
 	}

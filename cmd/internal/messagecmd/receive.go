@@ -24,6 +24,8 @@ func Receive() *cli.Command {
 		ArgsUsage: "ADDRESS",
 		Description: "Receives messages, accepts them and prints their bodies. It ends after --count messages, or\n" +
 			"when it is interrupted. Exit status 4 if fewer than --count messages came.\n\n" +
+			"With --json, each message is written as one line before it is accepted. Its key \"encoded\" has\n" +
+			"the exact bytes, which \"sluice send --resubmit\" sends again. \"value\" shows a map or list body.\n\n" +
 			"Examples:\n" +
 			"   sluice receive queue\n" +
 			"   sluice receive queue --count 10 --timeout 5s\n" +
@@ -34,6 +36,7 @@ func Receive() *cli.Command {
 			"   sluice receive queue --reject --count 1\n" +
 			"   sluice receive queue --hold                    # behave like a stuck receiver\n" +
 			"   sluice receive queue --json | jq -r 'select(.type == \"message\").body'\n" +
+			"   sluice receive failed --json >> failed.jsonl   # save dead letters\n" +
 			"   sluice receive queue --count 100000 --credit 1000 --no-body",
 		Flags: append(append([]cli.Flag{
 			command.CountFlag(0, "exit after `N` messages"),
@@ -261,7 +264,7 @@ func (r *receiving) receiveAll(ctx context.Context, receiver *goamqp.Receiver) e
 		if err := r.topUp(receiver); err != nil {
 			return err
 		}
-		m, err := r.inbox.Receive(ctx, receiver)
+		m, err := r.inbox.ReceiveAny(ctx, receiver)
 		if err != nil {
 			return err
 		}
@@ -311,16 +314,28 @@ func roundTrip(ctx context.Context, conn *goamqp.Conn) error {
 	return session.Close(ctx)
 }
 
+// output prints a message, if messages are printed. A message that cannot be decoded is an error unless its bytes are saved.
+func (r *receiving) output(ctx context.Context, receiver *goamqp.Receiver, m client.Received) error {
+	switch {
+	case r.print && r.reporter.objects() && !r.reporter.noBody:
+		return releaseIfUnwritten(ctx, receiver, m.Message, r.reporter.object(toSaved(m)))
+	case m.DecodeError != nil:
+		return fmt.Errorf("%w, or save it with --json", m.Undecodable())
+	case r.print:
+		return r.reporter.printOrRelease(ctx, receiver, m.Message)
+	}
+	return nil
+}
+
 // take prints and settles a message.
-func (r *receiving) take(ctx context.Context, receiver *goamqp.Receiver, m *goamqp.Message) error {
+func (r *receiving) take(ctx context.Context, receiver *goamqp.Receiver, received client.Received) error {
+	m := received.Message
 	r.deliveryEnded()
 	if m.Properties != nil && m.Properties.CreationTime != nil {
 		r.latency.add(time.Since(*m.Properties.CreationTime))
 	}
-	if r.print {
-		if err := r.reporter.printOrRelease(ctx, receiver, m); err != nil {
-			return err
-		}
+	if err := r.output(ctx, receiver, received); err != nil {
+		return err
 	}
 	r.taken++
 	if r.outcome != outcomeHeld { // or else its credit is used up for good

@@ -29,6 +29,9 @@ func Send() *cli.Command {
 		Description: "Sends each TEXT as a message, or the content of --file, or messages of --size, and waits\n" +
 			"until all are accepted. ADDRESS may be a URL with a path: amqp://host/queue. Exit status 4\n" +
 			"if a message was not accepted.\n\n" +
+			"With --resubmit, --file has the lines of \"sluice receive --json\". Each message is restored from\n" +
+			"its key \"encoded\" alone, with the same properties and body. It loses the annotations of routers,\n" +
+			"including those of a dead letter, and its delivery count. Sending stops at a damaged line.\n\n" +
 			"Examples:\n" +
 			"   sluice send queue \"hello\"\n" +
 			"   sluice send --to queue \"hello\"              # over an anonymous link\n" +
@@ -37,6 +40,7 @@ func Send() *cli.Command {
 			"   sluice send queue --file order.json --content-type application/json --message-id order-17\n" +
 			"   seq 1000 | sluice send queue --file - --lines      # each line is a message\n" +
 			"   tail -f app.log | sluice send log --file - --lines\n" +
+			"   sluice send jobs --file failed.jsonl --resubmit    # saved dead letters\n" +
 			"   sluice send amqps://broker.example.com/queue hi --user alice --password env:PW --cacert ca.pem",
 		Flags: slices.Concat([]cli.Flag{
 			command.CountFlag(0, "send `N` messages (default: each TEXT once)"),
@@ -45,6 +49,7 @@ func Send() *cli.Command {
 			windowFlag(),
 			command.TimeoutFlag(0, "give up when no message was sent or settled for `TIME`"),
 			&cli.StringFlag{Name: "to", Usage: "send to `ADDRESS` over an anonymous link: the address is in each message, not in the link"},
+			&cli.BoolFlag{Name: "resubmit", Usage: "send the messages that \"sluice receive --json\" has saved in --file"},
 		}, messageFlags(), reportFlags(), command.ConnectFlags()),
 		Action: send,
 	}
@@ -176,7 +181,9 @@ func (s *sending) send(ctx context.Context, conn *goamqp.Conn, sender *goamqp.Se
 			case <-ctx.Done():
 				return ctx.Err()
 			}
-			*m.Properties.CreationTime = time.Now() // or the pause would look like latency
+			if !s.template.resubmit {
+				*m.Properties.CreationTime = time.Now() // or the pause would look like latency
+			}
 		}
 		if !s.presettled {
 			if err := s.acquire(ctx); err != nil {
@@ -199,9 +206,17 @@ func (s *sending) send(ctx context.Context, conn *goamqp.Conn, sender *goamqp.Se
 			return err
 		}
 		s.writing.Store(s.meter.Out.Load())
-		s.add(n, func() (goamqp.DeliveryState, error) { return client.Outcome(ctx, &r) }, func() { s.reporter.count(1, size) })
+		s.add(s.position(n), func() (goamqp.DeliveryState, error) { return client.Outcome(ctx, &r) }, func() { s.reporter.count(1, size) })
 	}
 	return nil
+}
+
+// position identifies the n-th message, which has just been read: by its line if it is resubmitted, and otherwise by n.
+func (s *sending) position(n int) int {
+	if s.template.resubmit {
+		return s.template.lines.number
+	}
+	return n
 }
 
 // outcomeOf returns the name of an outcome, and what it says.
@@ -297,6 +312,21 @@ func (s *sending) progress() string {
 	return text
 }
 
+// resubmitted says what became of the messages before an error, so that the user can continue without duplicates.
+func (s *sending) resubmitted() string {
+	if s.presettled {
+		return "Sent before that: " + command.Plural(s.outcomes[outcomePresettled], "message")
+	}
+	text := "Accepted before that: " + command.Plural(s.outcomes[outcomeAccepted], "message")
+	if n := s.outcomes[outcomeUnknown]; n > 0 {
+		text += fmt.Sprintf("; %d more may have been processed", n)
+	}
+	if s.refusal != "" {
+		text += "; the first that was not accepted was " + s.refusal
+	}
+	return text
+}
+
 // of says "3 of 5 messages", or "3 messages" while nobody knows how many there will be.
 func (s *sending) of(n uint64) string {
 	if s.count == unknown {
@@ -307,6 +337,9 @@ func (s *sending) of(n uint64) string {
 
 // verdict turns what happened into the exit status.
 func (s *sending) verdict(ctx context.Context, err error) error {
+	if s.template.resubmit && s.refusal != "" {
+		s.refusal += fmt.Sprintf(" (line %d)", s.refused)
+	}
 	switch {
 	case context.Cause(ctx) == errTimeout:
 		text := s.progress()
@@ -319,6 +352,8 @@ func (s *sending) verdict(ctx context.Context, err error) error {
 		return command.Messagesf("no progress for %v: %s", s.timeout, text)
 	case ctx.Err() != nil && err != nil:
 		return command.Messagesf("interrupted: %s", s.progress())
+	case err != nil && s.template.resubmit:
+		return fmt.Errorf("%w. %s", command.Failure(err, s.address), s.resubmitted())
 	case err != nil:
 		return command.Failure(err, s.address)
 	case s.refusal != "" && s.count == 1:

@@ -1,0 +1,37 @@
+package messagecmd
+
+import (
+	"sluice/cmd/internal/client"
+	"sluice/cmd/internal/render"
+)
+
+// A savedMessage is a line of receive --json.
+type savedMessage struct {
+	jsonMessage
+	Value       any    `json:"value,omitempty"`        // a compound body, for reading only
+	DecodeError string `json:"decode_error,omitempty"` // why readable keys may be missing or empty
+	exactMessage
+}
+
+// An exactMessage has the keys from which send --resubmit restores a message.
+type exactMessage struct {
+	Format  uint32 `json:"message_format,omitempty"`
+	Encoded []byte `json:"encoded"` // all sections, as received
+}
+
+func toSaved(m client.Received) savedMessage {
+	s := savedMessage{jsonMessage: toJSON(m.Message), exactMessage: exactMessage{Format: m.Format, Encoded: m.Payload}}
+	if s.Encoded == nil {
+		s.Encoded = []byte{} // nil would be written as null
+	}
+	if m.DecodeError != nil {
+		s.DecodeError = m.DecodeError.Error()
+	}
+	if _, isString := m.Value.(string); !isString && m.Data == nil { // the usual bodies are not decoded twice
+		s.Value = client.CompoundBody(m.Payload)
+	}
+	if text, err := render.JSON(s.Value); s.Value != nil && err == nil {
+		s.Body, s.Encoding = string(text), ""
+	}
+	return s
+}

@@ -69,6 +69,8 @@ func parseSaved(line string) (payload []byte, format uint32, err error) {
 	}
 	err = json.Unmarshal([]byte(line), &saved)
 	switch {
+	case saved.Type != "message" && saved.Encoded != nil: // skipping the line would lose a message unnoticed
+		return nil, 0, fmt.Errorf(`it has a saved message, but its "type" is %.40q; change that to "message"`, saved.Type)
 	case saved.Type != "" && saved.Type != "message":
 		return nil, 0, nil
 	case errors.As(err, new(*json.SyntaxError)):

@@ -21,6 +21,7 @@ var badLines = map[string]string{
 	`{`:                                           "jq -c",
 	`[` + savedHi + `]`:                           `not an object with a "type"`,
 	`null`:                                        `not an object with a "type"`,
+	`{"type":"Message","encoded":"aGk="}`:         `change that to "message"`,
 	`{"order":17}`:                                "--lines",
 	`{"type":"message","body":"hi"}`:              `"encoded" is missing`,
 	`{"type":"message","encoded":"AFN3o"}`:        `"encoded" is damaged`,

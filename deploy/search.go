@@ -32,7 +32,7 @@ var synonyms = map[string]string{
 
 // phrases replaces other products' terms of several words with this guide's terms.
 var phrases = strings.NewReplacer(" high availability", " failover", " queue group", " shared subscription", " routing key", " exchange",
-	" leaf node", " edge router", " message size", " large message", " time to live", " ttl", " exclusive consumer", " single active", " active consumer", " active receiver", " pub sub", " topic",
+	" leaf node", " edge router", " message size", " large message", " time to live", " ttl", " exclusive consumer", " single active", " active consumer", " active worker", " pub sub", " topic",
 	" active passive", " standby")
 
 var stopWords = strings.Fields("a an and are can do does for how i in is my of on the to what why with")

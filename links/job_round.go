@@ -72,9 +72,7 @@ func (r *round) add(o *Outlet, refusal *settle.Refusal, took time.Duration) {
 		}
 	}
 	r.newcomers = r.newcomers || seen && o.since > r.began
-	if r.outcome = refusal.Outcome; len(r.outcome.Raw) > maxKeptOutcome {
-		r.outcome = messaging.Modified(refusal.Failed, false, nil)
-	}
+	r.outcome = settle.Limit(refusal.Outcome, maxKeptOutcome)
 }
 
 // workerName returns the fixed-length name of o in a retry.Missed.
@@ -85,7 +83,7 @@ func workerName(o *Outlet) string {
 // skipUntried gives up waiting for the busy workers among outlets, and records them as missed.
 func (r *round) skipUntried(outlets iter.Seq[*Outlet]) {
 	for o := range outlets {
-		if !r.hasTried(o) {
+		if r.awaits(o) {
 			r.missed = r.missed.With(workerName(o))
 		}
 	}
@@ -94,12 +92,15 @@ func (r *round) skipUntried(outlets iter.Seq[*Outlet]) {
 // hasTried reports whether o has had its turn in this round.
 func (r *round) hasTried(o *Outlet) bool { return r.refusers[o] || r.newcomers && o.since > r.began }
 
-// update forgets the refusers that are no longer among outlets, and reports whether any of the outlets has yet to have its
-// turn. If sweep is true, it also counts a sweep.
+// awaits reports whether the round is incomplete without o. A round does not wait for a worker that hangs.
+func (r *round) awaits(o *Outlet) bool { return !r.hasTried(o) && !o.hangs.Load() }
+
+// update forgets the refusers that are no longer among outlets, and reports whether the round waits for any of the
+// outlets. If sweep is true, it also counts a sweep.
 func (r *round) update(outlets iter.Seq[*Outlet], sweep bool) (untried bool) {
 	present := 0
 	for o := range outlets {
-		if untried = untried || !r.hasTried(o); r.refusers[o] {
+		if untried = untried || r.awaits(o); r.refusers[o] {
 			present++
 		}
 	}

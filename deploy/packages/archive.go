@@ -15,7 +15,7 @@ import (
 // documents are the texts and examples that come with every package, by their paths in the source.
 // They keep these paths, so that the links between them work.
 var documents = []string{
-	"README.md", "LICENSE", "deploy/guide", "deploy/examples", "deploy/alerts.yaml", "deploy/grafana.json",
+	"README.md", "LICENSE", "deploy/UPGRADING.md", "deploy/guide", "deploy/examples", "deploy/alerts.yaml", "deploy/grafana.json",
 	"deploy/sluice.service", "deploy/sluice-names.service",
 	"deploy/kubernetes/mesh.yaml", "deploy/kubernetes/secure.yaml", "deploy/kubernetes/secure.values.yaml",
 }

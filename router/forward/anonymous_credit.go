@@ -56,10 +56,10 @@ func (n *Anonymous) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason
 
 // rejectWaitingJobs rejects the messages of a batch if a is a work queue at which they would have to wait, because it has no
 // worker or already has waiting jobs. It returns the messages that remain. Pre-settled jobs always remain, since their
-// sender would not learn of the rejection.
+// sender would not learn of the rejection. So do the jobs of a queue with AcceptQueued, whose senders are only slowed.
 func (n *Anonymous) rejectWaitingJobs(a *Address, r *links.Receiver, batch []*links.Delivery) []*links.Delivery {
 	noWorker := a.Gate() == links.GateClosed && a.hooks.Beyond == nil // an edge router may not know of remote workers yet
-	if !a.Control().Treatment().WorkQueue || !noWorker && a.Measure().Waiting == 0 {
+	if t := a.Control().Treatment(); !t.WorkQueue || t.AcceptQueued || !noWorker && a.Measure().Waiting == 0 {
 		return batch
 	}
 	refusal := amqp.Errorf(amqp.CondResourceLimitExceeded,

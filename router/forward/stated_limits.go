@@ -22,7 +22,7 @@ package forward
 //   - If a worker settles a job without an outcome, the job ends, and its sender gets no outcome either.
 //   - A broker that feeds the address gets failed messages back, and applies its own rules to them.
 //   - A job is not given up while an attached worker has not tried it, even if that worker never gives credit. The exceptions
-//     are a worker that attaches during the job's last attempts, and busy workers beyond the first 16.
+//     are a worker whose last job has timed out, one that attaches during the job's last attempts, and busy workers beyond the first 16.
 //   - A failed job passes up to 63 other jobs of its priority that wait for a busy worker. Behind more of them, its next
 //     attempt can be 10 seconds late.
 //   - If a worker attaches for each batch and releases its jobs, all but the first look like an unread prefetch, and are
@@ -35,7 +35,8 @@ package forward
 //   - A dead letter keeps the property absolute-expiry-time, which JMS sets together with the ttl. The router ignores it, but
 //     a broker or a JMS reader may discard the message for it, unless the broker's queue has an expiry address or the reader
 //     has jms.localMessageExpiry=false.
-//   - A retried job and a dead letter keep the header field first-acquirer as their sender set it.
+//   - With acceptWhen: queued, a job that reaches the queue through an exchange is accepted by the exchange's own rules.
+//   - An edge router cannot hand a streamed job over at its shutdown. Such a job becomes a dead letter, and may also be done.
 //   - enableFallback, withoutReceiver: release and waypoints cannot be combined with workQueue.
 //
 // # Single active receiver

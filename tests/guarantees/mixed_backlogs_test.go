@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/amqp/messaging"
 	"sluice/router/forward"
 	"sluice/tests/harness/bubble"
 )
@@ -73,6 +74,43 @@ func (m *mixed) backlogMeetsShutdown() {
 	m.sleep(2 * time.Second)
 	w.grant(n, false)
 	if !m.eventually(10*time.Second, func() bool { return len(w.received) == n }) && reachable {
+		m.violation(p.rule, "%v: %s", p, p.ledger.status())
+	}
+	p.await(func() bool { return true })
+}
+
+// The queue of acceptedJobsMeetShutdown, and its dead-letter address.
+const stoppedQueue, savedQueue = "stopped", "saved"
+
+// acceptedJobsMeetShutdown stops a router that has accepted jobs, once in a run. Another router has a reader of dead letters,
+// and perhaps a worker that is slow and fails some jobs. Each job must be done or become a dead letter.
+func (m *mixed) acceptedJobsMeetShutdown() {
+	const n, rule = 20, "a shutdown saves accepted jobs"
+	if m.repair != nil || slices.ContainsFunc(m.probes, func(p *probe) bool { return p.rule == rule }) {
+		return
+	}
+	p := m.startProbe(rule, 2)
+	p.queue = stoppedQueue
+	p.receive(p.sites[1], savedQueue, 100)
+	if m.rng.IntN(3) > 0 {
+		w := p.receive(p.sites[1], stoppedQueue, pick(m.rng, []int{1, 5}))
+		w.jobTime = pick(m.rng, []time.Duration{tick, 700 * time.Millisecond})
+		w.decide = func() messaging.DeliveryState {
+			return []messaging.DeliveryState{messaging.Accepted, badInput, deliveryFailed}[w.pending[0].number%3]
+		}
+	}
+	m.sleep(m.propagation() + maxHarmlessStall)
+	s := p.send(p.connect(p.sites[0]), stoppedQueue, n)
+	s.autoClose = true
+	m.sleep(m.propagation())
+	reachable := s.sent == n && p.sites[0].router != p.sites[1].router && !m.disrupted(p.begin, time.Now())
+	m.stopRouterAt(slices.Index(m.live, p.sites[0].router), "shuts down", func(r *bubble.Router) { m.unlocked(r.Stop) })
+	saved := func() bool { return !slices.ContainsFunc(p.ledger.messages, isUnfinished) }
+	switch {
+	case !reachable:
+	case m.eventually(2*time.Minute, saved):
+		m.coverage["accepted jobs saved at a shutdown"] += n
+	default:
 		m.violation(p.rule, "%v: %s", p, p.ledger.status())
 	}
 	p.await(func() bool { return true })

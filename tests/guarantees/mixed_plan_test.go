@@ -157,7 +157,7 @@ type plan struct {
 	policy, tenants, memoryLimit, heartbeats                                         bool
 	aborts, secondSettlement, lateReplies, ignoredOutcomes, busyWorkers, lateWorkers bool
 	frameworks, reattaches                                                           bool // see mixed_applications_test.go
-	workQueue, singleActive, deadLetters                                             bool // see crew
+	workQueue, singleActive, deadLetters, acceptQueued                               bool // see crew
 }
 
 func (p *plan) hasBroker() bool {
@@ -167,12 +167,16 @@ func (p *plan) hasBroker() bool {
 // options configures a router. The exchange and the broker are at A.
 func (p *plan) options(id string) bubble.Options {
 	o := path{}.options()
-	if p.deadLetters {
+	if p.deadLetters || p.acceptQueued {
 		withDeadLetters(&o)
 	}
 	for i := range o.Addresses {
-		if a := &o.Addresses[i]; p.closestJobs && a.WorkQueue {
+		a := &o.Addresses[i]
+		if p.closestJobs && a.WorkQueue {
 			a.Distribution = config.Closest
+		}
+		if a.DeadLetterAddress != "" {
+			a.DeadLetterAddress = deadLettersOf(a.Prefix)
 		}
 	}
 	rule := func(prefix string, set func(*config.Address)) {
@@ -183,6 +187,8 @@ func (p *plan) options(id string) bubble.Options {
 	}
 	rule(failFast, func(a *config.Address) { a.WithoutReceiver = "release" })
 	rule(stallingPrefix, func(a *config.Address) { a.SingleActive, a.UnsettledTimeout = true, mixedUnsettledTimeout })
+	rule(stoppedQueue, func(a *config.Address) { a.WorkQueue, a.AcceptWhen, a.DeadLetterAddress = true, "queued", savedQueue })
+	rule(savedQueue, func(a *config.Address) { a.WorkQueue = true })
 	rule("near", func(a *config.Address) { a.Distribution = config.Closest })
 	rule("again", func(a *config.Address) { a.Redeliver = true })
 	rule("alarms", func(a *config.Address) { a.Distribution, a.Fallback = config.Multicast, true })

@@ -118,6 +118,9 @@ func (m *mixed) checkProbes() {
 		if p.queue != "" { // its worker may have gone with its router
 			p.receive(site{router: m.live[0]}, p.queue, 100)
 		}
+		if p.queue == stoppedQueue {
+			p.receive(site{router: m.live[0]}, savedQueue, 100)
+		}
 	}
 }
 

@@ -21,6 +21,9 @@ type traits struct {
 	costly   bool      // it has the property that costlyClause searches
 	priority uint8
 	ttl      time.Duration
+
+	durable, firstAcquirer bool
+	messageID              string
 }
 
 // template encodes a message with these traits.
@@ -32,8 +35,12 @@ func (t traits) template(bodyBytes int, anonymous bool) *template {
 	if t.costly {
 		sections.ApplicationProperties = append(sections.ApplicationProperties, costlyProperty...)
 	}
-	if t.priority != 0 || t.ttl != 0 {
+	if t.messageID != "" {
+		sections.Properties.MessageID = t.messageID
+	}
+	if t.priority != 0 || t.ttl != 0 || t.durable || t.firstAcquirer {
 		sections.Header = &messaging.Header{Priority: t.priority, HasPriority: t.priority != 0, TTL: uint32(t.ttl.Milliseconds()), HasTTL: t.ttl != 0}
+		sections.Header.Durable, sections.Header.FirstAcquirer = t.durable, t.firstAcquirer
 	}
 	template := newTemplate(sections, bodyBytes)
 	template.traits = t

@@ -20,8 +20,8 @@ type crew struct {
 }
 
 func (m *mixed) startCrews() {
-	on := map[string]bool{tasks: m.workQueue, serial: m.singleActive, retried: m.deadLetters}
-	for _, address := range []string{tasks, serial, retried} {
+	on := map[string]bool{tasks: m.workQueue, serial: m.singleActive, retried: m.deadLetters, queued: m.acceptQueued}
+	for _, address := range []string{tasks, serial, retried, queued} {
 		if on[address] {
 			ledger := &run{T: m.T, violations: m.violations, start: m.start, quiet: true}
 			m.crews = append(m.crews, &crew{&probe{m: m, ledger: ledger}, address, m.random(address)})
@@ -54,8 +54,8 @@ func (c *crew) hire() {
 	if c.address == serial {
 		c.ledger.watchOrder(w, c.unsettled)
 	}
-	if c.address == retried {
-		c.receive(site{router: pick(c.rng, m.live)}, dead, pick(c.rng, []int{1, 100}))
+	if c.hasDeadLetters() {
+		c.receive(site{router: pick(c.rng, m.live)}, deadLettersOf(c.address), pick(c.rng, []int{1, 100}))
 	}
 }
 
@@ -93,7 +93,12 @@ func (c *crew) releaseBatch() {
 }
 
 // isHopeless reports whether every worker fails a job, which has to become a dead letter.
-func (c *crew) isHopeless(job *message) bool { return c.address == retried && job.number%7 == 1 }
+func (c *crew) isHopeless(job *message) bool { return c.hasDeadLetters() && job.number%7 == 1 }
+
+// deadLettersOf keeps the dead letters of each crew apart, because a ledger knows only its own jobs.
+func deadLettersOf(queue string) string { return dead + "/" + queue }
+
+func (c *crew) hasDeadLetters() bool { return c.address == retried || c.address == queued }
 
 // unsettled reports whether the routers may lately have disagreed.
 func (c *crew) unsettled() bool {
@@ -121,7 +126,7 @@ func (c *crew) submit() {
 	if c.rng.IntN(12) == 0 {
 		sendTo(s, 1, 160<<10, c.address)
 	}
-	if c.address == retried && c.rng.IntN(3) == 0 {
+	if c.hasDeadLetters() && c.rng.IntN(3) == 0 {
 		s.enqueue(3, traits{target: c.address, ttl: tick}.template(100, true))
 	}
 	sendTo(s, 1+c.rng.IntN(12), 100, c.address)
@@ -130,16 +135,17 @@ func (c *crew) submit() {
 // lacks says what is wrong with a job, if anything.
 func (c *crew) lacks(job *message) string {
 	done := slices.ContainsFunc(job.verdicts, func(v verdict) bool { return v.outcome == messaging.StateAccepted })
-	hopeless := len(job.receivers) >= 5 && c.address != retried
-	deadLetter := slices.ContainsFunc(job.receivers, func(w *worker) bool { return w.source.Address == dead })
+	hopeless := len(job.receivers) >= 5 && !c.hasDeadLetters()
+	deadLetter := slices.ContainsFunc(job.receivers, func(w *worker) bool { return w.source.Address == deadLettersOf(c.address) })
+	routerGone := !slices.Contains(c.m.live, job.sender.conn.router)
 	switch {
-	case deadLetter && !c.isHopeless(job) && job.ttl == 0:
+	case deadLetter && !c.isHopeless(job) && job.ttl == 0 && !routerGone:
 		return fmt.Sprintf("is a dead letter after %d attempts", len(job.receivers)-1)
-	case job.outcome == messaging.StateAccepted && done:
+	case job.outcome == messaging.StateAccepted && (done || c.address == queued && routerGone):
 	case job.outcome == messaging.StateRejected && hopeless && bytes.Contains(job.outcomeRaw, []byte("attempts")):
 	case job.hasOutcome:
 		return fmt.Sprintf("is %v after %d attempts: %q", job.outcome, len(job.receivers), job.outcomeRaw)
-	case !slices.Contains(c.m.live, job.sender.conn.router):
+	case routerGone:
 	case !done && !hopeless:
 		return "is not done"
 	case job.sender.open() && !job.sender.presettled:

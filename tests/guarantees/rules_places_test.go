@@ -43,8 +43,11 @@ var (
 )
 
 var places = []*place{
-	{name: "address", kinds: kindsNamed("balanced", "topic", "work-queue"), attach: attachIdleWorker, hold: withholdCredit},
-	{name: "worker-away", kinds: kindsNamed("work-queue", "single-active", "dead-letters"), attach: attachWorker, hold: killWorker},
+	{name: "address", kinds: kindsNamed("balanced", "topic", "work-queue", "accept-queued"), attach: attachIdleWorker, hold: withholdCredit},
+	{
+		name: "worker-away", kinds: kindsNamed("work-queue", "single-active", "dead-letters", "accept-queued"),
+		attach: attachWorker, hold: killWorker,
+	},
 	// brokers.md#recovery: other senders are refused, or get their messages back.
 	{
 		name: "broker-away", kinds: linkRouted, configure: withLinkRoute, attach: attachBroker, hold: stopBroker,

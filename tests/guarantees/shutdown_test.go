@@ -162,9 +162,18 @@ func TestShutdown_LogsUnsettledJobs(t *testing.T) {
 			executeWithoutLedger(t, loggedLine(line), func(r *run) {
 				r.worker(r.far, tasks, 15, time.Hour)
 				r.sendAndLeave(tasks, tasks, 20)
-				_, lines := r.timeShutdown(r.routers[i])
-				if i == 0 && (len(lines) != 2 || !strings.Contains(lines[0], "messages=20")) || i > 0 && lines != nil {
-					r.Errorf("%s: the log of %s has %q", line, r.routers[i].ID, lines)
+				stopped := r.routers[i]
+				r.timeShutdown(stopped)
+				if i > 0 {
+					r.wantLogged(stopped, 0, "at shutdown")
+					return
+				}
+				r.wantLogged(stopped, 1, "jobs have no outcome", "unsettled=15")
+				if line[0] == 'E' { // it has handed the other jobs over
+					r.wantLogged(stopped, 1, "at shutdown")
+				} else {
+					r.wantLogged(stopped, 1, "jobs are lost", "jobs=5")
+					r.wantLogged(stopped, 1, "undelivered at shutdown", "messages=5")
 				}
 			})
 		}
@@ -173,9 +182,12 @@ func TestShutdown_LogsUnsettledJobs(t *testing.T) {
 
 func TestShutdown_DeliversWhatAnEdgeRouterHasLeft(t *testing.T) {
 	executeWithoutLedger(t, loggedLine("E-A-B"), func(r *run) {
-		w := r.worker(r.far, tasks, 1, 700*time.Millisecond)
+		w := r.worker(r.far, tasks, 1, 350*time.Millisecond)
 		r.sendAndLeave(tasks, tasks, 20)
 		r.shutDown(r.near)
+		if len(w.received) > 10 {
+			r.Fatalf("the edge router has left only %d jobs", 20-len(w.received))
+		}
 		r.shutDown(site{router: r.routers[1]})
 		r.awaitReceived(timeout, 20, w)
 	})

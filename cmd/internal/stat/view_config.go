@@ -104,6 +104,7 @@ var configAddresses = &View{
 		of(flagged, "single-active", "singleActive").rank(1),
 		of(count, "retry-seconds", "retrySeconds").onlyWide(),
 		of(text, "dead-letters", "deadLetterAddress").onlyWide(),
+		of(text, "accept-when", "acceptWhen").onlyWide(),
 	},
 }
 

@@ -1,10 +1,10 @@
-"""Takes one job at a time. Usage: worker.py NAME SECONDS_PER_JOB"""
+"""Takes one job at a time. Usage: worker.py NAME SECONDS_PER_JOB [SUFFIX...]"""
 import sys
 import time
 
 from proton.utils import BlockingConnection
 
-name, seconds = sys.argv[1:]
+name, seconds, *suffixes = sys.argv[1:]
 
 
 def make_thumbnail(file):
@@ -16,7 +16,7 @@ receiver = connection.create_receiver("thumbnails", credit=0)  # no prefetch: re
 while True:
     job = receiver.receive(timeout=None)
     print(f"{name} takes {job.body}, attempt {job.delivery_count + 1}", flush=True)
-    if not (isinstance(job.body, str) and job.body.endswith(".png")):
+    if not (isinstance(job.body, str) and job.body.endswith(tuple(suffixes) or ".png")):
         receiver.reject()  # it can never succeed
         continue
     try:

@@ -22,6 +22,8 @@ const MaxPause = 9 * time.Second
 type Settings struct {
 	WorkQueue bool          // the address is a work queue
 	Period    time.Duration // the minimum time for which a failing job is retried
+	// DeadLetter says that the message is a dead letter, which is kept for the whole period even if its readers crash.
+	DeadLetter bool
 }
 
 // A History counts the failed attempts of a message. In a round, the message is offered to each worker (receiver) once.
@@ -55,6 +57,7 @@ const (
 	Expired       Reason = "expired"
 	Rejected      Reason = "rejected"
 	Undeliverable Reason = "undeliverable"
+	Shutdown      Reason = "shutdown"
 )
 
 // A Decision says what happens to a message next. The zero value means that it is tried again now.
@@ -68,7 +71,7 @@ type Decision struct {
 // that it has been tried, but not for more than MaxPause or beyond the end of the period.
 func Decide(e Event, h History, s Settings) Decision {
 	switch {
-	case h.Crashes >= maxCrashes:
+	case h.Crashes >= maxCrashes && (!s.DeadLetter || h.Tried >= s.Period):
 		return Decision{GiveUp: Crashed}
 	case h.usedUp(e, s) && h.Tried >= s.Period:
 		return Decision{GiveUp: Failed}

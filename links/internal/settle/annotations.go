@@ -2,6 +2,7 @@ package settle
 
 import (
 	"bytes"
+	"iter"
 	"slices"
 
 	"sluice/amqp/encoding"
@@ -21,6 +22,7 @@ const (
 	KeyEdgeOnly  = "x-opt-sluice.edge-only" // the only receivers are at the edge router that sent the message (EdgeOnly)
 	KeyGone      = "x-opt-sluice.gone"      // the reply address has ended permanently (Gone)
 	keyUnmatched = "x-opt-sluice.unmatched" // no receiver's filter has selected the message (Unmatched)
+	KeyTimedOut  = "x-opt-sluice.timed-out" // a worker has not settled the job in time (TimedOut)
 
 	// The value is a ulong. These keys are not sent to older routers.
 	keyWorkers    = "x-opt-sluice.workers"    // identifies the workers (receivers) that have refused the message
@@ -37,8 +39,11 @@ const (
 
 var outcomeKeys = [...]string{
 	KeyReleased, KeyReturned, KeyEdgeOnly, KeyGone, keyUnmatched, keyWorkers, keyCrashes, keyDeliveries, keyFailures, KeyLost, KeyRetired,
-	keyRefuser, keyMissed,
+	keyRefuser, keyMissed, KeyTimedOut,
 }
+
+// TimedOut is the outcome that a router records for a delivery that its receiver has not settled in time.
+var TimedOut = Modified(true, KeyTimedOut)
 
 // Modified returns a modified outcome whose only annotation is key, with the value true. The argument failed sets
 // delivery-failed.
@@ -64,21 +69,70 @@ func WithoutKeys(outcome messaging.DeliveryState) messaging.DeliveryState {
 	if !hasOutcomeKey(outcome.Raw) {
 		return outcome
 	}
+	return selectEntries(outcome, func(entry []byte) bool { return !hasOutcomeKey(entry) })
+}
+
+// Limit returns a modified outcome without the annotations that would make it larger than about maxBytes. It returns any
+// other outcome unchanged.
+func Limit(outcome messaging.DeliveryState, maxBytes int) messaging.DeliveryState {
+	if outcome.Kind != messaging.StateModified || len(outcome.Raw) <= maxBytes {
+		return outcome
+	}
+	fits := func(entry []byte) bool {
+		if len(entry) > maxBytes || hasOutcomeKey(entry) {
+			return false
+		}
+		maxBytes -= len(entry)
+		return true
+	}
+	return selectEntries(outcome, fits)
+}
+
+// Annotations iterates over the annotations of a modified outcome whose key is a symbol or a string. It yields the key
+// and the encoded value.
+func Annotations(outcome messaging.DeliveryState) iter.Seq2[string, []byte] {
+	return func(yield func(string, []byte) bool) {
+		_, entries, _ := annotationsOf(outcome)
+		for entry, keyBytes := range eachEntry(entries) {
+			asSymbol, asString := encoding.NewDecoder(entry), encoding.NewDecoder(entry)
+			key, err := asSymbol.Symbol()
+			if err != nil {
+				key, err = asString.String()
+			}
+			if err == nil && !yield(string(key), entry[keyBytes:]) {
+				return
+			}
+		}
+	}
+}
+
+// eachEntry iterates over the encoded entries of a map, and yields each with the length of its key. It stops at a malformed
+// entry.
+func eachEntry(entries []byte) iter.Seq2[[]byte, int] {
+	return func(yield func([]byte, int) bool) {
+		for at := 0; at < len(entries); {
+			middle := encoding.ValueEnd(entries, at, len(entries))
+			end := encoding.ValueEnd(entries, middle, len(entries))
+			if end < 0 || !yield(entries[at:end], middle-at) {
+				return
+			}
+			at = end
+		}
+	}
+}
+
+// selectEntries returns a modified outcome with only the annotations for which keep returns true.
+func selectEntries(outcome messaging.DeliveryState, keep func(entry []byte) bool) messaging.DeliveryState {
 	f, entries, _ := annotationsOf(outcome)
 	b, mark := encoding.BeginMap(nil)
 	items := 0
-	for at := 0; at < len(entries); {
-		end := encoding.ValueEnd(entries, encoding.ValueEnd(entries, at, len(entries)), len(entries))
-		if end < 0 {
-			break
+	for entry := range eachEntry(entries) {
+		if keep(entry) {
+			b, items = append(b, entry...), items+2
 		}
-		if !hasOutcomeKey(entries[at:end]) {
-			b, items = append(b, entries[at:end]...), items+2
-		}
-		at = end
 	}
 	b = encoding.EndMap(b, mark, items)
-	if items == 0 || hasOutcomeKey(b) {
+	if items == 0 || hasOutcomeKey(b) { // adjacent entries may spell a key
 		b = nil
 	}
 	return messaging.Modified(f.DeliveryFailed, f.UndeliverableHere, b)

@@ -75,9 +75,9 @@ type End struct {
 	Fanout        bool // the delivery is one of several copies of the message
 	Shared        bool // the message is for a shared subscription
 	Abandoned     bool // the sender has been given an outcome because the receiver is too slow
-	AcceptedEarly bool // the sender was sent accepted as soon as the message had been sent
+	AcceptedEarly bool // the sender was sent accepted as soon as the message had been queued or sent
 
-	Queue    bool // the receiver expects a queue; needed only with AcceptedEarly
+	Queue    bool // the receiver expects a queue, or the address is one; needed only with AcceptedEarly
 	ToRouter bool // the peer of the outgoing link is a router
 	Detached bool // the peer has detached the link without an error; needed only with ByLinkEnd
 }

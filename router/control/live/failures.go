@@ -137,5 +137,5 @@ func partyOf(f *links.Failure) failures.Party {
 	if f == nil {
 		return failures.Party{}
 	}
-	return failures.Party{User: f.User, Container: f.Container, Outcome: f.Outcome, Error: f.Error}
+	return failures.Party{User: f.User, Container: f.Container, Outcome: f.Outcome, Error: f.Error, MessageID: f.MessageID}
 }

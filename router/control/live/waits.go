@@ -56,6 +56,7 @@ var waitClasses = map[links.WaitReason]waitClass{
 	"link-bytes":           {backlog: true},
 	"unsettled-limit":      {backlog: true},
 	"receiver-demand":      {backlog: true},
+	"durable-job":          {backlog: true},
 	"stopped":              {backlog: true},
 	"subscription-barrier": {backlog: true},
 	"memory-quota":         {backlog: true, waitsFor: forMemory},

@@ -252,6 +252,7 @@ address:
   singleActive: []
   retrySeconds: []
   deadLetterAddress: []
+  acceptWhen: ["done", "queued"]
 linkRoute:
   prefix: []
   pattern: []

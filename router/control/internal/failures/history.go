@@ -27,6 +27,7 @@ type Subject struct {
 type Party struct {
 	User, Container string
 	Outcome, Error  string // the outcome and error with which the message failed
+	MessageID       string // the message-id of a job, as printable text; empty if it is not known
 }
 
 // An Observation has the counters of a subject, and the parties of its last failure.

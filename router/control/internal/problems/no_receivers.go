@@ -29,7 +29,7 @@ func noReceivers(s *Snapshot) (list []finding) {
 				key:      a.Key,
 				certain:  forbidden && !a.DeliveredHere && s.Now.Sub(target.Since) >= localReceiverGrace,
 				confirm:  func() bool { return a.waitingSenders() > 0 || a.Waiting > 0 },
-				describe: func() measure.Problem { return s.noReceiver(a, wildcards()) },
+				describe: func() measure.Problem { return a.explainDurable(s.noReceiver(a, wildcards())) },
 			})
 		}
 	}

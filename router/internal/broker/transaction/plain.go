@@ -319,11 +319,12 @@ func (p *Plain) HoldsJob(s *links.Sender, limit int64) bool {
 }
 
 // RecallJobs fails the transactions that hold jobs from s, unless the client has discharged them. It serves
-// links.Sender.Recall.
+// links.Sender.Recall and links.Sender.RecallJobs.
 func (p *Plain) RecallJobs(s *links.Sender) {
 	for _, x := range p.table.open {
 		if _, has := x.holding.firstJob(s); has {
-			x.holding.fail("its receiver exceeded unsettledTimeoutSeconds of the address, and a standby has taken over")
+			x.holding.fail("the router has taken its jobs back, because it is shutting down or because the receiver exceeded " +
+				"unsettledTimeoutSeconds and a standby has taken over")
 		}
 	}
 }

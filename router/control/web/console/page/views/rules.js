@@ -6,6 +6,7 @@ const options = (r) => [
   r.waypoint && "waypoint", r.redeliver && "redeliver", (r.enableFallback || r.fallback) && "fallback", r.priority != null && r.priority >= 0 && `priority ${r.priority}`,
   r.workQueue && "work queue", r.singleActive && "single active receiver",
   r.retrySeconds > 0 && `retry for ${duration(r.retrySeconds)}`, r.deadLetterAddress && `dead letters to ${r.deadLetterAddress}`,
+  r.acceptWhen === "queued" && "accepted when queued",
   r.withoutReceiver === "release" && "release without a receiver",
   r.unsettledTimeoutSeconds > 0 && `settle within ${duration(r.unsettledTimeoutSeconds)}`,
   r.multicastPatienceSeconds > 0 && `skip slow receivers after ${duration(r.multicastPatienceSeconds)}`,

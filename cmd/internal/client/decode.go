@@ -34,9 +34,11 @@ func decodeMessage(m *goamqp.Message, payload []byte) error {
 	return unmarshal(m, payload)
 }
 
-// maxUnchecked is the size in bytes up to which a value cannot nest deeply enough to overflow the stack in go-amqp, which
-// does not limit its recursion.
-const maxUnchecked = 64 << 10
+// go-amqp does not limit its recursion, so unmarshal checks the nesting of large messages.
+const (
+	maxUnchecked = 64 << 10 // bytes; a message of this size cannot overflow the stack
+	maxDepth     = 1000     // levels of nesting in a larger message
+)
 
 // unmarshal is m.UnmarshalBinary, except that it never crashes, and that an error leaves m unchanged.
 func unmarshal(m *goamqp.Message, payload []byte) (err error) {
@@ -49,34 +51,13 @@ func unmarshal(m *goamqp.Message, payload []byte) (err error) {
 			*m = empty
 		}
 	}()
-	if len(payload) > maxUnchecked {
-		if err := checkNesting(payload); err != nil {
+	d := encoding.NewLimitedDecoder(payload, encoding.Limits{Depth: maxDepth, Elements: len(payload), Bytes: len(payload)})
+	for len(payload) > maxUnchecked && d.Len() > 0 {
+		if err := d.Skip(); err != nil {
 			return err
 		}
 	}
 	return m.UnmarshalBinary(payload)
-}
-
-// checkNesting fails if a large compound section is malformed, or nested more deeply than package encoding allows.
-func checkNesting(payload []byte) error {
-	limits := encoding.Limits{Elements: len(payload), Bytes: len(payload)}
-	for d := encoding.NewLimitedDecoder(payload, limits); d.Len() > 0; {
-		if _, err := d.Descriptor(); err != nil {
-			return err
-		}
-		value, err := d.Raw()
-		if err != nil {
-			return err
-		}
-		if len(value) <= maxUnchecked || value[0]>>4 == 0xb { // §1.2: binary, string or symbol
-			continue
-		}
-		compound := encoding.NewLimitedDecoder(value, limits)
-		if _, err := compound.Any(); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // simplify turns chars, decimals and compound map keys into text, and arrays and described values into lists.

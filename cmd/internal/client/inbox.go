@@ -3,6 +3,7 @@ package client
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -58,13 +59,7 @@ func (in *Inbox) noteAttach(body []byte) {
 // The credit that an aborted delivery has used is issued again.
 func (in *Inbox) Receive(ctx context.Context, receiver *goamqp.Receiver) (*goamqp.Message, error) {
 	r, err := in.ReceiveAny(ctx, receiver)
-	if err == nil {
-		err = r.Undecodable()
-	}
-	if err != nil {
-		return nil, err
-	}
-	return r.Message, nil
+	return r.Message, cmp.Or(err, r.Undecodable())
 }
 
 // ReceiveAny is like Receive, but includes the encoded message, and also returns a message that cannot be decoded.

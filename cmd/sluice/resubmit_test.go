@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -255,5 +256,26 @@ func TestResubmissionRefusesContradictingFlags(t *testing.T) {
 		if _, stderr := r.start(command.ExitUsage, "send --resubmit "+args)(); !strings.Contains(stderr, want) {
 			t.Errorf("%s: got %q, want %q", args, stderr, want)
 		}
+	}
+}
+
+func TestResubmissionReportsRefusalsAtATimeout(t *testing.T) {
+	const hi = `{"type":"message","encoded":"AFN3oQJoaQ=="}` + "\n"
+	r := newLetterRouter(t)
+	received := r.start(command.ExitOK, "receive failed --count 1 --reject")
+	_, stderr := r.resubmit(command.ExitMessages, "failed", hi+hi, "--timeout", "2s")()
+	received()
+	if !strings.Contains(stderr, "only 0 accepted") || !strings.Contains(stderr, "(line 1)") {
+		t.Errorf("got %q", stderr)
+	}
+}
+
+func TestReplyPrintsCompoundBodiesAsJSON(t *testing.T) {
+	r := newLetterRouter(t)
+	replied := r.start(command.ExitOK, "reply jobs --json --count 1", "--quiet=false")
+	body := encodeMessage(t, messaging.Message{Body: encoding.Map{{Key: "size", Value: 7}}})
+	r.resubmit(command.ExitOK, "jobs", `{"type":"message","encoded":"`+base64.StdEncoding.EncodeToString(body)+`"}`)()
+	if stdout, _ := replied(); !strings.Contains(stdout, `"body":"{\"size\":7}"`) {
+		t.Errorf("got %s", stdout)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	goamqp "github.com/Azure/go-amqp"
 
+	"sluice/cmd/internal/client"
 	"sluice/cmd/internal/render"
 )
 
@@ -18,26 +19,22 @@ var errOutput = errors.New("cannot write to standard output")
 
 // printOrRelease prints a message before the caller settles it. If that fails, it releases the message
 // and returns an error that wraps errOutput.
-func (r *reporter) printOrRelease(ctx context.Context, receiver *goamqp.Receiver, m *goamqp.Message) error {
+func (r *reporter) printOrRelease(ctx context.Context, receiver *goamqp.Receiver, m client.Received) error {
 	var err error
-	if r.objects() {
-		j := toJSON(m)
-		if r.noBody {
-			j.Body, j.Encoding = "", ""
-		}
+	switch {
+	case !r.objects():
+		_, err = fmt.Fprintln(r.stdout, r.text(m.Message))
+	case r.noBody:
+		j := toJSON(m.Message)
+		j.Body, j.Encoding = "", ""
 		err = r.object(j)
-	} else {
-		_, err = fmt.Fprintln(r.stdout, r.text(m))
+	default:
+		err = r.object(toSaved(m))
 	}
-	return releaseIfUnwritten(ctx, receiver, m, err)
-}
-
-// releaseIfUnwritten releases m and returns an error that wraps errOutput, if err, the result of printing m, is not nil.
-func releaseIfUnwritten(ctx context.Context, receiver *goamqp.Receiver, m *goamqp.Message, err error) error {
 	if err == nil {
 		return nil
 	}
-	_ = receiver.ReleaseMessage(ctx, m) // if this fails too, the end of the link returns the message
+	_ = receiver.ReleaseMessage(ctx, m.Message) // if this fails too, the end of the link returns the message
 	return fmt.Errorf("%w, so the message was not accepted: %w; free some space or redirect the output", errOutput, err)
 }
 

@@ -15,7 +15,7 @@ func TestPeerTextIsEscapedExceptInPipedBodies(t *testing.T) {
 	show := func(format string, terminal bool) string {
 		var b bytes.Buffer
 		r := reporter{format: format, escape: terminal, stdout: &lineWriter{w: &b}}
-		if err := r.printOrRelease(t.Context(), nil, &goamqp.Message{Value: text}); err != nil {
+		if err := r.printOrRelease(t.Context(), nil, client.Received{Message: &goamqp.Message{Value: text}}); err != nil {
 			t.Fatal(err)
 		}
 		return b.String()

@@ -314,28 +314,20 @@ func roundTrip(ctx context.Context, conn *goamqp.Conn) error {
 	return session.Close(ctx)
 }
 
-// output prints a message, if messages are printed. A message that cannot be decoded is an error unless its bytes are saved.
-func (r *receiving) output(ctx context.Context, receiver *goamqp.Receiver, m client.Received) error {
-	switch {
-	case r.print && r.reporter.objects() && !r.reporter.noBody:
-		return releaseIfUnwritten(ctx, receiver, m.Message, r.reporter.object(toSaved(m)))
-	case m.DecodeError != nil:
-		return fmt.Errorf("%w, or save it with --json", m.Undecodable())
-	case r.print:
-		return r.reporter.printOrRelease(ctx, receiver, m.Message)
-	}
-	return nil
-}
-
-// take prints and settles a message.
+// take prints and settles a message. A message that cannot be decoded is an error unless its bytes are saved.
 func (r *receiving) take(ctx context.Context, receiver *goamqp.Receiver, received client.Received) error {
 	m := received.Message
 	r.deliveryEnded()
 	if m.Properties != nil && m.Properties.CreationTime != nil {
 		r.latency.add(time.Since(*m.Properties.CreationTime))
 	}
-	if err := r.output(ctx, receiver, received); err != nil {
-		return err
+	if saved := r.print && r.reporter.objects() && !r.reporter.noBody; !saved && received.DecodeError != nil {
+		return fmt.Errorf("%w, or save it with --json", received.Undecodable())
+	}
+	if r.print {
+		if err := r.reporter.printOrRelease(ctx, receiver, received); err != nil {
+			return err
+		}
 	}
 	r.taken++
 	if r.outcome != outcomeHeld { // or else its credit is used up for good

@@ -2,6 +2,7 @@ package messagecmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -158,7 +159,7 @@ func (r *replying) run(ctx, work context.Context, k *connector) error {
 func (r *replying) handleAll(ctx, work context.Context) error {
 	for ; ctx.Err() == nil && (r.count == 0 || r.handled < r.count); r.handled++ {
 		request, err := r.next(ctx, r.receiver)
-		if err != nil {
+		if err = cmp.Or(err, request.Undecodable()); err != nil {
 			return err
 		}
 		if err := r.handle(work, r.receiver, request, func() bool { return ctx.Err() != nil }); err != nil {
@@ -169,22 +170,23 @@ func (r *replying) handleAll(ctx, work context.Context) error {
 }
 
 // next waits for a request.
-func (r *replying) next(ctx context.Context, receiver *goamqp.Receiver) (*goamqp.Message, error) {
+func (r *replying) next(ctx context.Context, receiver *goamqp.Receiver) (client.Received, error) {
 	if err := receiver.IssueCredit(1); err != nil {
-		return nil, err
+		return client.Received{}, err
 	}
 	if r.timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, r.timeout)
 		defer cancel()
 	}
-	return r.inbox.Receive(ctx, receiver)
+	return r.inbox.ReceiveAny(ctx, receiver)
 }
 
 // handle answers a request and settles it.
-func (r *replying) handle(ctx context.Context, receiver *goamqp.Receiver, request *goamqp.Message, stopping func() bool) error {
+func (r *replying) handle(ctx context.Context, receiver *goamqp.Receiver, received client.Received, stopping func() bool) error {
+	request := received.Message
 	if !r.reporter.quiet {
-		if err := r.reporter.printOrRelease(ctx, receiver, request); err != nil {
+		if err := r.reporter.printOrRelease(ctx, receiver, received); err != nil {
 			return err
 		}
 	}

@@ -176,8 +176,8 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 		}
 	}()
 	for n := 0; n < r.replies; {
-		reply, err := r.inbox.Receive(receiving, r.receiver)
-		if err != nil {
+		reply, err := r.inbox.ReceiveAny(receiving, r.receiver)
+		if err = cmp.Or(err, reply.Undecodable()); err != nil {
 			stop()
 			<-settled
 			select {
@@ -187,8 +187,8 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 			}
 			return r.ended(interrupted, ctx, err, "received only %d of %s", n, command.PluralOf(r.replies, "reply", "replies"))
 		}
-		if r.named && !answers(reply, p) {
-			if err := r.receiver.ReleaseMessage(ctx, reply); err != nil {
+		if r.named && !answers(reply.Message, p) {
+			if err := r.receiver.ReleaseMessage(ctx, reply.Message); err != nil {
 				return command.Failed(client.Explain(err, r.replyTo))
 			}
 			continue
@@ -196,7 +196,7 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 		if err := r.reporter.printOrRelease(ctx, r.receiver, reply); err != nil {
 			return err
 		}
-		if err := r.receiver.AcceptMessage(ctx, reply); err != nil {
+		if err := r.receiver.AcceptMessage(ctx, reply.Message); err != nil {
 			return command.Failed(client.Explain(err, r.replyTo))
 		}
 		n++

@@ -5,7 +5,7 @@ import (
 	"sluice/cmd/internal/render"
 )
 
-// A savedMessage is a line of receive --json.
+// A savedMessage is a message as receive, request and reply print it with --json.
 type savedMessage struct {
 	jsonMessage
 	Value       any    `json:"value,omitempty"`        // a compound body, for reading only
@@ -27,10 +27,11 @@ func toSaved(m client.Received) savedMessage {
 	if m.DecodeError != nil {
 		s.DecodeError = m.DecodeError.Error()
 	}
-	if _, isString := m.Value.(string); !isString && m.Data == nil { // the usual bodies are not decoded twice
+	if s.Size == 0 { // text and binary bodies, which have a size, are not decoded twice
 		s.Value = client.CompoundBody(m.Payload)
 	}
-	if text, err := render.JSON(s.Value); s.Value != nil && err == nil {
+	if s.Value != nil {
+		text, _ := render.JSON(s.Value) // an error recurs when s is printed
 		s.Body, s.Encoding = string(text), ""
 	}
 	return s

@@ -299,6 +299,9 @@ func (s *sending) progress() string {
 	if s.presettled {
 		text = s.of(n) + " sent"
 	}
+	if s.template.resubmit && s.refusal != "" {
+		text += fmt.Sprintf(", but only %d accepted; the first that was not accepted was %s", s.outcomes[outcomeAccepted], s.refusal)
+	}
 	switch under := s.under(); {
 	case under > 0:
 		text += fmt.Sprintf("; the next one is only partly sent (%s)", humanBytes(float64(under)))

@@ -49,6 +49,7 @@ type round struct {
 
 	seen      bool // an application has seen the message, and not only its client library
 	newcomers bool // a newcomer has seen and refused the message, which counts for all newcomers
+	allHang   bool // all workers hang, as of the last update
 	ended     bool
 }
 
@@ -99,7 +100,9 @@ func (r *round) awaits(o *Outlet) bool { return !r.hasTried(o) && !o.hangs.Load(
 // outlets. If sweep is true, it also counts a sweep.
 func (r *round) update(outlets iter.Seq[*Outlet], sweep bool) (untried bool) {
 	present := 0
+	r.allHang = true
 	for o := range outlets {
+		r.allHang = r.allHang && o.hangs.Load()
 		if untried = untried || r.awaits(o); r.refusers[o] {
 			present++
 		}

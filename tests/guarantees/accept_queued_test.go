@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
@@ -22,6 +23,8 @@ func TestAcceptQueued(t *testing.T) {
 		"Watermarks":  {fullQueueSlowsItsSender, config.Address{AcceptWhen: "queued", WaitingHighCount: 1000, WaitingLowCount: 900}},
 		"ByteMarks":   {lowByteMarkIsKept, config.Address{AcceptWhen: "queued", WaitingHighBytes: 4 << 20, WaitingLowBytes: 3600 << 10}},
 		"Anonymous":   {deferredJobIsAcceptedAtTheLowMark, config.Address{AcceptWhen: "queued", WaitingHighCount: 10, WaitingLowCount: 9}},
+		"DeferredJob": {deferredJobIsAcceptedAfterAFailure, config.Address{AcceptWhen: "queued", Retry: time.Hour, WaitingHighCount: 10, WaitingLowCount: 9}},
+		"NoSection":   {acceptedJobsOutlastTheirSection, q},
 		"Durable":     {jobWaitsForItsWorker(100, traits{durable: true}), q},
 		"Streamed":    {jobWaitsForItsWorker(1<<20, traits{}), q},
 		"ShortMemory": {shortMemoryDelaysAcceptance, q},
@@ -63,6 +66,9 @@ func fullQueueSlowsItsSender(f *fixture) {
 	if sent < 1000 || sent > 1200 {
 		f.Fatalf("the queue has taken %d jobs, want its high watermark and at most one link's credit", sent)
 	}
+	if a := f.near.router.Address(f.source); a.Measure().Gate != links.GateFull || a.View().Gate != links.GateFull {
+		f.Error("the metrics or stat do not show the queue as full")
+	}
 	w := f.worker(f.far, f.source, 0, 0)
 	f.sleep(tick)
 	w.grant(sent-900, false)
@@ -88,6 +94,31 @@ func deferredJobIsAcceptedAtTheLowMark(f *fixture) {
 	w.grant(2, false)
 	f.sleep(propagation)
 	f.wantAccepted(last, 1)
+}
+
+// Its priority takes the job to a worker while the queue is still full.
+func deferredJobIsAcceptedAfterAFailure(f *fixture) {
+	f.anonymous = true
+	s := f.newSender()
+	f.send(s, 10, 100, traits{})
+	last := f.send(s, 1, 100, traits{colour: "poison", priority: 9})
+	w := f.failingWorker(f.far, 0, deliveryFailed, isPoison)
+	w.jobTime, w.prefetch = 100*time.Millisecond, 20
+	w.step()
+	f.sleep(5 * time.Second)
+	f.wantAccepted(last, 1)
+}
+
+func acceptedJobsOutlastTheirSection(f *fixture) {
+	s := f.newSender()
+	all := f.send(s, 5, 100, traits{})
+	f.unlocked(func() { f.near.router.ReloadWith(config.Address{Prefix: f.source, Priority: 4}) })
+	s.close()
+	f.sleep(35 * time.Second)
+	if texts := f.problems(measure.NoReceivers); len(texts) != 1 || !strings.Contains(texts[0], "5 messages wait") {
+		f.Errorf("the problems are %q, want one for the backlog", texts)
+	}
+	f.wantDone(all)
 }
 
 func lowByteMarkIsKept(f *fixture) {
@@ -122,6 +153,7 @@ func shortMemoryDelaysAcceptance(f *fixture) {
 	f.near.router.LeaveFree(1 << 10)
 	job := f.send(s, 1, 100, traits{})
 	f.wantAccepted(job, 0)
+	f.near.router.LeaveFree(1 << 30)
 	f.wantDone(job)
 	f.wantAccepted(job, 1)
 }
@@ -144,11 +176,15 @@ func acceptedJobEndsVisibly(outcome messaging.DeliveryState, cause string) func(
 // A sender that uses its credit during the shutdown resends the job later.
 func stoppingRouterAcceptsNoJob(f *fixture) {
 	s := f.heedlessSender()
+	f.anonymous = true
+	anonymous := f.heedlessSender()
 	f.unlocked(f.near.router.Stop)
 	f.sleep(10 * time.Millisecond)
-	job := f.send(s, 1, 100, traits{})
+	named := f.send(s, 1, 100, traits{})
+	others := f.send(anonymous, 1, 100, traits{target: f.source + "/new"})
 	f.sleep(15 * time.Second)
-	f.wantAccepted(job, 0)
+	f.wantAccepted(named, 0)
+	f.wantAccepted(others, 0)
 }
 
 func TestAcceptQueued_AtAnOfflineEdge(t *testing.T) {
@@ -210,6 +246,29 @@ func TestAcceptQueued_LogsDurableJobsOnceForEachLink(t *testing.T) {
 			f.send(f.newSender(), 3, 100, traits{durable: true})
 		}
 		f.wantLogged(f.near.router, 2, "its jobs are durable", queued)
+	})
+}
+
+// The job hangs the only worker, so it gets no second attempt.
+func TestRetries_NameAJobThatTimesOut(t *testing.T) {
+	c := queueLine("A-B")
+	queues := c.path.configure
+	c.path.configure = func(o *bubble.Options) {
+		queues(o)
+		o.Addresses = append(o.Addresses, config.Address{Prefix: "q", WorkQueue: true, UnsettledTimeout: 2 * time.Second})
+	}
+	f := fixture{addressKind: addressKind{target: "q"}}
+	f.execute(t, c, func(f *fixture) {
+		f.far.router.Inside().StuckAfter(10 * time.Second)
+		hung, s := f.worker(f.far, "q", 0, time.Hour), f.newSender()
+		hung.grant(1, false)
+		f.send(s, 2, 100, traits{messageID: "order-17"})
+		f.sleep(time.Minute)
+		f.wantLogged(f.near.router, 1, "timed out", "order-17")
+		texts := f.problems(measure.StuckReceiver)
+		if len(texts) != 1 || !strings.Contains(texts[0], `timed out there, and its message ID is "order-17"`) {
+			f.Errorf("the problems are %q", texts)
+		}
 	})
 }
 

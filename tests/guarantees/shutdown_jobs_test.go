@@ -52,6 +52,7 @@ func TestShutdown_JobsWithoutAWorkerBecomeDeadLetters(t *testing.T) {
 			r.Errorf("%d of 200 jobs are dead letters", len(reader.received))
 		}
 		r.checkOrder(reader)
+		r.wantLogged(r.near.router, 1, "set aside as dead letters", "jobs=200")
 		r.wantLogged(r.near.router, 0, "at shutdown")
 	})
 }
@@ -77,6 +78,33 @@ func TestShutdown_FailingJobsAreNotLost(t *testing.T) {
 			r.wantAllDone()
 		})
 	}
+}
+
+// The worker needs the whole shutdown for the backlog. Only one job is spent on finding out that the reader takes none.
+func TestShutdown_StuckReaderTakesNoJobsFromAWorker(t *testing.T) {
+	for _, line := range []string{"A", "A-B"} {
+		executeWithoutLedger(t, queueLine(line), func(r *run) {
+			r.worker(r.far, dead, 0, 0)
+			w := r.worker(r.far, queued, 1, 100*time.Millisecond)
+			r.sleep(propagation)
+			r.sendAndLeave(queued, queued, 70)
+			r.timeShutdown(r.near.router)
+			if len(w.received) != 69 {
+				r.Errorf("%s: the worker has got %d of 70 jobs", line, len(w.received))
+			}
+		})
+	}
+}
+
+func TestShutdown_LargeBacklogIsSetAsideEarly(t *testing.T) {
+	executeWithoutLedger(t, queueLine("A"), func(r *run) {
+		reader := r.worker(r.far, dead, 100, time.Millisecond)
+		r.sendAndLeave(queued, queued, 7000)
+		r.timeShutdown(r.near.router)
+		if len(reader.received) != 7000 {
+			r.Errorf("%d of 7000 jobs are dead letters", len(reader.received))
+		}
+	})
 }
 
 func TestShutdown_ReaderStaysForRejectedJobs(t *testing.T) {

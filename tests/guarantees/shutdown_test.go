@@ -113,12 +113,31 @@ func TestShutdown_WaitsForWorkerThatRestarts(t *testing.T) {
 	}
 }
 
-func TestShutdown_LogsUndeliveredMessages(t *testing.T) {
+func TestShutdown_LogsEachQueueThatLosesJobs(t *testing.T) {
 	for line, limit := range map[string]time.Duration{"A": 0, "A-B": 10 * time.Second} {
 		executeWithoutLedger(t, loggedLine(line), func(r *run) {
 			for n := 1; n <= 15; n++ {
 				r.sendAndLeave("", fmt.Sprint(tasks, "/", n), n)
 			}
+			if took, lines := r.timeShutdown(r.near.router); took > limit || lines != nil {
+				r.Errorf("%s: after %v the log has %q", line, took, lines)
+			}
+			r.wantLogged(r.near.router, 15, "jobs are lost")
+			r.wantLogged(r.near.router, 1, "jobs are lost", "tasks/15", "jobs=15")
+		})
+	}
+}
+
+// These senders still wait, and may resend their messages.
+func TestShutdown_LogsUndeliveredMessages(t *testing.T) {
+	for _, line := range []string{"A", "A-B"} {
+		executeWithoutLedger(t, loggedLine(line), func(r *run) {
+			const limit = 10 * time.Second
+			s := r.readySender(r.near, "")
+			for n := 1; n <= 15; n++ {
+				s.sendWith(n, raw.To(fmt.Sprint(tasks, "/", n)))
+			}
+			r.sleep(tick)
 			took, lines := r.timeShutdown(r.near.router)
 			has := func(a, b string) bool {
 				return slices.ContainsFunc(lines, func(l string) bool { return strings.Contains(l, a) && strings.Contains(l, b) })
@@ -173,7 +192,7 @@ func TestShutdown_LogsUnsettledJobs(t *testing.T) {
 					r.wantLogged(stopped, 1, "at shutdown")
 				} else {
 					r.wantLogged(stopped, 1, "jobs are lost", "jobs=5")
-					r.wantLogged(stopped, 1, "undelivered at shutdown", "messages=5")
+					r.wantLogged(stopped, 2, "at shutdown")
 				}
 			})
 		}

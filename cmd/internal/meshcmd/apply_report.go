@@ -148,9 +148,10 @@ func hasTenants(m *config.Mesh) bool {
 }
 
 func (r *publishReport) addWorkQueues(next *config.Mesh) {
-	for _, a := range sectionsOf(next).Addresses {
-		if a.WorkQueue || a.SingleActive {
-			r.WorkQueues = append(r.WorkQueues, command.AddressLine(&a))
+	sections := sectionsOf(next).Addresses
+	for i, line := range command.AddressLines(sections) {
+		if sections[i].WorkQueue || sections[i].SingleActive {
+			r.WorkQueues = append(r.WorkQueues, line)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package settle
 
 import (
 	"bytes"
-	"iter"
 	"slices"
 
 	"sluice/amqp/encoding"
@@ -29,6 +28,7 @@ const (
 	keyCrashes    = "x-opt-sluice.crashes"    // how many workers were lost while this was their oldest message
 	keyDeliveries = "x-opt-sluice.deliveries" // how often workers have seen the message
 	keyFailures   = "x-opt-sluice.failures"   // retry rounds in which the message has failed; only with KeyReturned
+	KeyHangs      = "x-opt-sluice.hangs"      // 1 if all workers of the router hang (History.Hangs)
 	keyRefuser    = "x-opt-sluice.refuser"    // Partial.Refuser; only with KeyReturned
 
 	// The value is a binary.
@@ -39,7 +39,7 @@ const (
 
 var outcomeKeys = [...]string{
 	KeyReleased, KeyReturned, KeyEdgeOnly, KeyGone, keyUnmatched, keyWorkers, keyCrashes, keyDeliveries, keyFailures, KeyLost, KeyRetired,
-	keyRefuser, keyMissed, KeyTimedOut,
+	keyRefuser, keyMissed, KeyTimedOut, KeyHangs,
 }
 
 // TimedOut is the outcome that a router records for a delivery that its receiver has not settled in time.
@@ -90,7 +90,7 @@ func Limit(outcome messaging.DeliveryState, maxBytes int) messaging.DeliveryStat
 
 // Annotations iterates over the annotations of a modified outcome whose key is a symbol or a string. It yields the key
 // and the encoded value.
-func Annotations(outcome messaging.DeliveryState) iter.Seq2[string, []byte] {
+func Annotations(outcome messaging.DeliveryState) func(yield func(string, []byte) bool) {
 	return func(yield func(string, []byte) bool) {
 		_, entries, _ := annotationsOf(outcome)
 		for entry, keyBytes := range eachEntry(entries) {
@@ -108,7 +108,7 @@ func Annotations(outcome messaging.DeliveryState) iter.Seq2[string, []byte] {
 
 // eachEntry iterates over the encoded entries of a map, and yields each with the length of its key. It stops at a malformed
 // entry.
-func eachEntry(entries []byte) iter.Seq2[[]byte, int] {
+func eachEntry(entries []byte) func(yield func([]byte, int) bool) {
 	return func(yield func([]byte, int) bool) {
 		for at := 0; at < len(entries); {
 			middle := encoding.ValueEnd(entries, at, len(entries))

@@ -18,6 +18,8 @@ type History struct {
 	// seen it. Failures counts the rounds in which all workers have refused it.
 	Crashes, Deliveries, Failures int
 	Exhausted                     bool // the message has used up its attempts
+	// Hangs says that each worker of the reporting router has let a job time out, and has given no outcome since.
+	Hangs bool
 }
 
 // exhausted is added to the encoded number of deliveries to represent History.Exhausted. Older routers give a message up
@@ -32,6 +34,9 @@ func WithHistory(outcome messaging.DeliveryState, h History) messaging.DeliveryS
 	if h.Failures > 0 {
 		outcome = withNumber(outcome, keyFailures, uint64(h.Failures))
 	}
+	if h.Hangs {
+		outcome = withNumber(outcome, KeyHangs, 1)
+	}
 	if h.Exhausted {
 		return withNumber(outcome, keyDeliveries, uint64(exhausted+h.Deliveries))
 	}
@@ -44,8 +49,10 @@ func CutHistory(outcome messaging.DeliveryState) (rest messaging.DeliveryState, 
 	const limit = 1 << 20 // so that no sum overflows
 	rest, crashes, _ := cutNumber(outcome, keyCrashes)
 	rest, failures, _ := cutNumber(rest, keyFailures)
+	rest, _, hangs := cutNumber(rest, KeyHangs)
 	rest, deliveries, counted := cutNumber(rest, keyDeliveries)
 	h = History{Crashes: int(min(crashes, limit)), Deliveries: int(min(deliveries, limit)), Failures: int(min(failures, limit))}
+	h.Hangs = hangs
 	switch {
 	case !counted && outcome.Kind == messaging.StateModified:
 		h.Deliveries = 1

@@ -104,7 +104,7 @@ func testAttribute(t *testing.T, section string, a *schema.Attribute) {
 	if special, ok := meshEntities[a.Name]; ok {
 		base = special
 	}
-	if a.Name == "retrySeconds" || a.Name == "deadLetterAddress" {
+	if a.Name == "retrySeconds" || a.Name == "deadLetterAddress" || a.Name == "acceptWhen" {
 		base = attributes{"name": "e", "prefix": "a", "workQueue": true}
 	}
 	if a.Name == "clientRecovery" {

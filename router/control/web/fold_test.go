@@ -105,3 +105,11 @@ func TestCountersNeverFall(t *testing.T) {
 		t.Errorf("the series have grown by %d, and all there is by %d", seen, total)
 	}
 }
+
+// An autoscaler has to see a backlog that has no receiver, however busy other addresses are.
+func TestFoldKeepsUnattendedRows(t *testing.T) {
+	rows := []Row{{Labels: []string{"busy"}, Activity: 1000}, {Labels: []string{"jobs"}, Activity: 1, unattended: true}}
+	if shown, _, _ := newFolder(1, 0).fold(rows, nil, time.Now()); shown[0].Labels[0] != "jobs" {
+		t.Errorf("%q has the only series", shown[0].Labels[0])
+	}
+}

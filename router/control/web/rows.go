@@ -55,8 +55,9 @@ func (c *collection) addresses(list []measure.Address, totals []uint64, f *folde
 			Counters: []uint64{a.In, a.Out, a.Dropped},
 			Gauges: []float64{float64(a.Waiting), float64(a.WaitingBytes), float64(a.Consumers), float64(a.Producers), float64(a.NextHops),
 				float64(a.Credit), float64(a.Outstanding), float64(a.Gate)},
-			Activity: a.In + a.Out,
-			Folded:   a.Temporary || a.Name == other,
+			Activity:   a.In + a.Out,
+			Folded:     a.Temporary || a.Name == other,
+			unattended: a.Waiting > 0 && a.Consumers+a.NextHops == 0,
 		}
 	}
 	shown, rest, folded := f.fold(merge(rows), totals, now)
@@ -147,6 +148,7 @@ func merge(rows []Row) []Row {
 			m.Gauges[j] += n
 		}
 		m.Activity += r.Activity
+		m.unattended = m.unattended || r.unattended
 		m.Folded = m.Folded && r.Folded
 	}
 	return merged

@@ -80,29 +80,50 @@ func TestShutdown_FailingJobsAreNotLost(t *testing.T) {
 	}
 }
 
-// The worker needs the whole shutdown for the backlog. Only one job is spent on finding out that the reader takes none.
+// The worker needs the whole shutdown for the backlog. It takes four jobs to find out that a remote reader takes none.
 func TestShutdown_StuckReaderTakesNoJobsFromAWorker(t *testing.T) {
-	for _, line := range []string{"A", "A-B"} {
+	for line, want := range map[string]int{"A": 70, "A-B": 66} {
 		executeWithoutLedger(t, queueLine(line), func(r *run) {
 			r.worker(r.far, dead, 0, 0)
 			w := r.worker(r.far, queued, 1, 100*time.Millisecond)
 			r.sleep(propagation)
 			r.sendAndLeave(queued, queued, 70)
 			r.timeShutdown(r.near.router)
-			if len(w.received) != 69 {
+			if len(w.received) < want {
 				r.Errorf("%s: the worker has got %d of 70 jobs", line, len(w.received))
 			}
 		})
 	}
 }
 
-func TestShutdown_LargeBacklogIsSetAsideEarly(t *testing.T) {
-	executeWithoutLedger(t, queueLine("A"), func(r *run) {
-		reader := r.worker(r.far, dead, 100, time.Millisecond)
-		r.sendAndLeave(queued, queued, 7000)
+// The reader needs most of the shutdown for these jobs.
+func TestShutdown_JobsWithoutAWorkerAreSetAsideEarly(t *testing.T) {
+	for _, c := range []struct {
+		line string
+		jobs int
+	}{{"A", 100}, {"A-B", 6000}} {
+		executeWithoutLedger(t, queueLine(c.line), func(r *run) {
+			reader := r.worker(r.far, dead, 20, 6*time.Second/time.Duration(c.jobs))
+			r.sleep(propagation)
+			r.sendAndLeave(queued, queued, c.jobs)
+			r.timeShutdown(r.near.router)
+			if len(reader.received) != c.jobs {
+				r.Errorf("%s: %d of %d jobs are dead letters", c.line, len(reader.received), c.jobs)
+			}
+		})
+	}
+}
+
+// The worker hangs, and the reader settles nothing before the end, like one that acknowledges in large batches.
+func TestShutdown_ReaderNeedsOnlyCredit(t *testing.T) {
+	eachStop(t, []string{"A", "A-B", "A-E"}, func(r *run, queue string, submit func(int)) {
+		reader := r.worker(r.far, dead, 1000, time.Hour)
+		r.worker(r.far, queue, 5, time.Hour)
+		r.sleep(propagation)
+		submit(200)
 		r.timeShutdown(r.near.router)
-		if len(reader.received) != 7000 {
-			r.Errorf("%d of 7000 jobs are dead letters", len(reader.received))
+		if len(reader.received) != 200 {
+			r.Errorf("%d of 200 jobs are dead letters", len(reader.received))
 		}
 	})
 }

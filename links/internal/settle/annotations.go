@@ -23,7 +23,7 @@ const (
 	keyUnmatched = "x-opt-sluice.unmatched" // no receiver's filter has selected the message (Unmatched)
 	KeyTimedOut  = "x-opt-sluice.timed-out" // a worker has not settled the job in time (TimedOut)
 
-	// The value is a ulong. These keys are not sent to older routers.
+	// The value is a ulong. These keys are sent only to routers with Peer.Redelivers. Version 0.6 ignores KeyHangs.
 	keyWorkers    = "x-opt-sluice.workers"    // identifies the workers (receivers) that have refused the message
 	keyCrashes    = "x-opt-sluice.crashes"    // how many workers were lost while this was their oldest message
 	keyDeliveries = "x-opt-sluice.deliveries" // how often workers have seen the message

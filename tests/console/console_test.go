@@ -98,7 +98,7 @@ func TestGuide(t *testing.T) {
 	b.Click("Guide")
 	b.WaitFor("The sluice guide", "Concepts")
 	b.Click("Clients")
-	b.WaitFor("Use a standard AMQP 1.0 library", "hello from C++")
+	b.WaitFor("use any standard AMQP 1.0 library", "hello from C++")
 	b.Picture("guide")
 	b.Click("All chapters")
 	b.WaitFor("The sluice guide")

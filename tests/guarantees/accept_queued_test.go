@@ -25,6 +25,7 @@ func TestAcceptQueued(t *testing.T) {
 		"Anonymous":   {deferredJobIsAcceptedAtTheLowMark, config.Address{AcceptWhen: "queued", WaitingHighCount: 10, WaitingLowCount: 9}},
 		"DeferredJob": {deferredJobIsAcceptedAfterAFailure, config.Address{AcceptWhen: "queued", Retry: time.Hour, WaitingHighCount: 10, WaitingLowCount: 9}},
 		"NoSection":   {acceptedJobsOutlastTheirSection, q},
+		"OutOfMemory": {acceptedJobsOutlastTheirSender, config.Address{AcceptWhen: "queued", WaitingHighCount: 10, WaitingLowCount: 9}},
 		"Durable":     {jobWaitsForItsWorker(100, traits{durable: true}), q},
 		"Streamed":    {jobWaitsForItsWorker(1<<20, traits{}), q},
 		"ShortMemory": {shortMemoryDelaysAcceptance, q},
@@ -113,11 +114,24 @@ func acceptedJobsOutlastTheirSection(f *fixture) {
 	s := f.newSender()
 	all := f.send(s, 5, 100, traits{})
 	f.unlocked(func() { f.near.router.ReloadWith(config.Address{Prefix: f.source, Priority: 4}) })
+	f.sleep(3 * sweepInterval)
 	s.close()
 	f.sleep(35 * time.Second)
 	if texts := f.problems(measure.NoReceivers); len(texts) != 1 || !strings.Contains(texts[0], "5 messages wait") {
 		f.Errorf("the problems are %q, want one for the backlog", texts)
 	}
+	f.wantDone(all)
+}
+
+// Other messages of an anonymous sender are dropped if it leaves a full address while memory has run out.
+func acceptedJobsOutlastTheirSender(f *fixture) {
+	f.anonymous = true
+	s := f.newSender()
+	all := f.send(s, 10, 100, traits{})
+	f.near.router.Memory().SetLimit(1)
+	s.conn.abort()
+	f.sleep(tick)
+	f.near.router.LeaveFree(1 << 30)
 	f.wantDone(all)
 }
 

@@ -24,7 +24,8 @@ func withFleet(t *testing.T, limit int64, routers []string, scenario func(fleet)
 	p := path{routers: routers, configure: func(o *bubble.Options) {
 		queues := config.DefaultAddress()
 		queues.Pattern, queues.WorkQueue = "*/devices/#", true
-		o.Addresses, o.Vhosts, o.MemoryLimit = append(o.Addresses, queues), mixedVhosts, limit
+		accepting := config.Address{Pattern: "*/devices/queued", WorkQueue: true, AcceptWhen: "queued"}
+		o.Addresses, o.Vhosts, o.MemoryLimit = append(o.Addresses, queues, accepting), mixedVhosts, limit
 	}}
 	executeWithoutLedger(t, cell{path: p}, func(r *run) {
 		r.near.hostname, r.far.hostname = "tenant0", "tenant0"
@@ -196,6 +197,12 @@ func TestDeparted_WorkersCanSend(t *testing.T) {
 					if m := f.messages[len(f.messages)-1]; m.outcome != messaging.StateRejected {
 						f.Errorf("a job that would have to wait is %v", m.outcome)
 					}
+					sendTo(results, 1, 100, "devices/queued")
+					f.sleep(sweepInterval)
+					if m := f.messages[len(f.messages)-1]; m.outcome == messaging.StateRejected {
+						f.Error("a queue with acceptWhen: queued has rejected a job")
+					}
+					f.worker(f.far, "devices/queued", 1, 0)
 				}
 				workers[0].finishJob()
 				f.drain(full + busy)

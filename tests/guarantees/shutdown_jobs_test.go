@@ -57,6 +57,22 @@ func TestShutdown_JobsWithoutAWorkerBecomeDeadLetters(t *testing.T) {
 	})
 }
 
+// The edge router has two uplinks, and the spare one has no link for the jobs. Either interior router may fail.
+func TestShutdown_UplinkStaysForDeadLetters(t *testing.T) {
+	for _, failing := range []int{0, 2} {
+		executeWithoutLedger(t, queueLine("A-E-B"), func(r *run) {
+			edge, reader := r.routers[1], r.worker(site{router: r.routers[2-failing]}, dead, 100, 0)
+			r.near = site{router: edge}
+			r.sleep(propagation)
+			r.sendAndLeave(queued, queued, 20)
+			r.unlocked(edge.Stop)
+			r.sleep(time.Second)
+			r.unlocked(r.routers[failing].Crash)
+			r.awaitReceived(timeout, 20, reader)
+		})
+	}
+}
+
 // The jobs pause between attempts, or stay with a worker that fails them after the router has gone.
 func TestShutdown_FailingJobsAreNotLost(t *testing.T) {
 	for _, jobTime := range []time.Duration{0, 15 * time.Second} {

@@ -20,6 +20,8 @@ func TestCapabilities(t *testing.T) {
 		{"sluice.mesh-credit", Trunk, links.Peer{MeshCredit: true}},
 		{"sluice.subscriptions", Uplink, links.Peer{Filters: true}},
 		{"sluice.gone", Uplink, links.Peer{KnowsGone: true}},
+		{"sluice.jobs", Uplink, links.Peer{TakesJobs: true}},
+		{"sluice.jobs", Edge, links.Peer{}},
 		{"sluice.turns", Edge, links.Peer{Turns: true}},
 		{"sluice.topics", Trunk, links.Peer{}},
 		{"sluice.topics", Uplink, links.Peer{FilterParts: true, Redelivers: true}},

@@ -231,8 +231,10 @@ func TestAttributesExist(t *testing.T) {
 			known = append(append(known, a.Name), a.Enum...)
 		}
 	}
-	known = append(known, "tcpListener", "tcpConnector") // of other releases of Qpid Dispatch
-	known = append(known, "attributeNames", "orderBy")   // keys in the body of a QUERY
+	known = append(known, "tcpListener", "tcpConnector")         // of other releases of Qpid Dispatch
+	known = append(known, "attributeNames", "orderBy")           // keys in the body of a QUERY
+	known = append(known, "cRLSign", "clientAuth", "serverAuth") // key usages of X.509
+	known = append(known, "presettleTopicConsumers")             // an option of Qpid JMS
 	name := regexp.MustCompile("`([a-z]+(?:[A-Z][a-z0-9]*)+)[:`]")
 	found := 0
 	for page, text := range pages(t) {

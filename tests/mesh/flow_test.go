@@ -158,12 +158,17 @@ type stuckTraffic struct {
 	check   []func(t *testing.T)
 }
 
-// stick begins traffic of a kind to stopped receivers.
+var stuckAddresses atomic.Int64
+
+// stick begins traffic of a kind to stopped receivers. Each receiver gets a new address. With a reused one, router A could
+// give a sender credit on account of the previous receiver, learn of its departure, and drop pre-settled messages until it
+// learns of the new receiver.
 func stick(t *testing.T, m *harness.Mesh, kind string) *stuckTraffic {
 	t.Helper()
 	q := &stuckTraffic{mesh: m, in: dial(t, m.Addr("B"), raw.Options{ReadBuffer: 32 << 10})}
 	paused := make(chan struct{})
-	add := func(address string, messages int, size int64, settled bool) {
+	add := func(messages int, size int64, settled bool) {
+		address := fmt.Sprint("q2.", stuckAddresses.Add(1))
 		l := &raw.Ledger{}
 		in := receiver(t, q.in.MustSession(), address, raw.ReceiverOptions{Credit: 1000, Frame: l.Frame})
 		c := dial(t, m.Addr("A"), raw.Options{SendBuffer: 64 << 10})
@@ -198,16 +203,16 @@ func stick(t *testing.T, m *harness.Mesh, kind string) *stuckTraffic {
 	// The receivers' connection stops when all links are there.
 	switch kind {
 	case "unsettled", "settled":
-		add("q2", sized(20_000, 3000), 10_000, kind == "settled")
+		add(sized(20_000, 3000), 10_000, kind == "settled")
 	case "message":
-		add("q2", 1, int64(sized(1<<30, 64<<20)), false)
+		add(1, int64(sized(1<<30, 64<<20)), false)
 	case "streams", "many streams":
 		n := 16
 		if kind == "many streams" {
 			n = 40
 		}
 		for i := range n {
-			add(fmt.Sprintf("q2.%d", i), 1, int64(sized(64<<20, 20<<20)), i%2 == 0)
+			add(1, int64(sized(64<<20, 20<<20)), i%2 == 0)
 		}
 	}
 	q.in.Pause()

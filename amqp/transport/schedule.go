@@ -20,8 +20,9 @@ const (
 
 // Prioritized is a Sending link that knows how urgent its next transfer is.
 type Prioritized interface {
-	// NextPriority is called before each write of a throttled connection. Links with the same
-	// group share one turn, unless it is nil.
+	// NextPriority is called before a write of a throttled connection. Links with the same group
+	// share one turn, unless it is nil. While many links wait, the priority of a link without a
+	// group is assumed not to rise unless the link is passed to Session.Ready again.
 	NextPriority() (priority int, group any)
 }
 
@@ -36,7 +37,9 @@ type scheduler struct {
 
 type candidate struct {
 	*Endpoint
-	priority int
+	priority int    // in this write
+	own      int    // the link's own priority, which an aging write ignores
+	turn     uint64 // the link's ticket when it was ranked
 	group    any
 }
 
@@ -64,34 +67,49 @@ func (e *Endpoint) takeTicket() {
 
 // encodeByPriority serves the ready links until o is full, or they have nothing more to send.
 func (c *Conn) encodeByPriority(o *Output) {
-	all := c.rank()
-	for rest := all; len(rest) > 0 && !o.Full(); {
+	c.writes++
+	for c.serveRanked(o) && !o.Full() {
+	}
+}
+
+// serveRanked serves the links that rank returns, and reports whether parked links could follow.
+func (c *Conn) serveRanked(o *Output) (more bool) {
+	all, firstParked := c.rank()
+	before, _ := slices.BinarySearchFunc(all, firstParked, compareCandidates)
+	for rest := all[:before]; len(rest) > 0 && !o.Full(); {
 		n := 1
 		for n < len(rest) && rest[n].priority == rest[0].priority {
 			n++
 		}
-		for serveRound(o, rest[:n]) {
+		for serveRound(o, rest[:n]) && rest[0].priority > firstParked.priority { // otherwise parked links are next
 		}
 		rest = rest[n:]
+	}
+	for _, l := range all {
+		if l.group == nil && l.ticket == l.turn { // it has not had its turn
+			l.session.park(l.Endpoint, l.own)
+		}
 	}
 	clear(all)
 	c.candidates = all[:0]
 	c.ready = slices.DeleteFunc(c.ready, func(s *Session) bool {
 		s.readyLinks = slices.DeleteFunc(s.readyLinks, func(e *Endpoint) bool {
-			e.listedReady = e.ticket != 0
+			e.listedReady = e.ticket != 0 && !e.parked
 			return !e.listedReady
 		})
 		s.windowMoved()
-		s.listedReady = len(s.readyLinks) > 0 && s.remoteIncomingWindow > 0
+		s.listedReady = s.hasReadyLinks() && s.remoteIncomingWindow > 0
 		return !s.listedReady
 	})
+	return firstParked.priority != noneParked
 }
 
-// rank returns the links that can send, in the order of service.
-func (c *Conn) rank() []candidate {
-	all := c.candidates
-	c.writes++
+// rank returns the first of the links that can send, in the order of service. It also returns the position in that order
+// of the first link that it has left parked, whose priority is noneParked if there is no such link.
+func (c *Conn) rank() (all []candidate, firstParked candidate) {
+	all, firstParked = c.candidates, candidate{priority: noneParked}
 	for _, s := range c.ready {
+		firstParked = earlier(firstParked, s.unpark(rankedLinks))
 		for _, e := range s.readyLinks {
 			if e.link == nil {
 				e.ticket = 0
@@ -99,18 +117,39 @@ func (c *Conn) rank() []candidate {
 			if !e.canSend() {
 				continue
 			}
-			next := candidate{Endpoint: e, priority: defaultPriority}
+			next := candidate{Endpoint: e, own: defaultPriority, turn: e.ticket}
 			if l, ok := e.link.(Prioritized); ok {
-				next.priority, next.group = l.NextPriority()
+				next.own, next.group = l.NextPriority()
 			}
-			if c.writes%agingInterval == 0 && next.priority < ControlPriority {
-				next.priority = defaultPriority
+			if next.own != int(e.priority) || next.group != nil {
+				e.priority = notParkable // so that an entry in parkedLinks does not hold up those behind it
 			}
+			next.priority = c.inThisWrite(next.own)
 			all = append(all, next)
 		}
 	}
-	slices.SortFunc(all, func(a, b candidate) int { return cmp.Or(b.priority-a.priority, cmp.Compare(a.ticket, b.ticket)) })
-	return all
+	slices.SortFunc(all, compareCandidates)
+	return all, firstParked
+}
+
+// compareCandidates orders links by descending priority, and then by ticket.
+func compareCandidates(a, b candidate) int {
+	return cmp.Or(cmp.Compare(b.priority, a.priority), cmp.Compare(a.turn, b.turn))
+}
+
+func earlier(a, b candidate) candidate {
+	if compareCandidates(b, a) < 0 {
+		return b
+	}
+	return a
+}
+
+// inThisWrite returns the priority that counts for a link in the current write.
+func (c *Conn) inThisWrite(priority int) int {
+	if c.writes%agingInterval == 0 && priority < ControlPriority {
+		return defaultPriority
+	}
+	return priority
 }
 
 func (e *Endpoint) canSend() bool {

@@ -111,7 +111,7 @@ func (o *Outlet) Replace(c *Copy, by *transport.Conn) *Copy {
 		return nil
 	}
 	// The caller holds the lock of the address and checks for room itself, so the address must not be notified.
-	o.starved.Store(false)
+	o.flags.set(outletStarved, false)
 	// The new copy takes over the share of c.
 	c.step(replaced)
 	c.unpark()

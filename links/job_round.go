@@ -94,7 +94,7 @@ func (r *round) skipUntried(outlets iter.Seq[*Outlet]) {
 func (r *round) hasTried(o *Outlet) bool { return r.refusers[o] || r.newcomers && o.since > r.began }
 
 // awaits reports whether the round is incomplete without o. A round does not wait for a worker that hangs.
-func (r *round) awaits(o *Outlet) bool { return !r.hasTried(o) && !o.hangs.Load() }
+func (r *round) awaits(o *Outlet) bool { return !r.hasTried(o) && !o.flags.has(outletHangs) }
 
 // update forgets the refusers that are no longer among outlets, and reports whether the round waits for any of the
 // outlets. If sweep is true, it also counts a sweep.
@@ -102,7 +102,7 @@ func (r *round) update(outlets iter.Seq[*Outlet], sweep bool) (untried bool) {
 	present := 0
 	r.allHang = true
 	for o := range outlets {
-		r.allHang = r.allHang && o.hangs.Load()
+		r.allHang = r.allHang && o.flags.has(outletHangs)
 		if untried = untried || r.awaits(o); r.refusers[o] {
 			present++
 		}

@@ -194,13 +194,13 @@ func (o *Outlet) countOutstanding(c *Copy, n int32) {
 // awaitAllowance arranges for the address to be notified of any event that may raise the result of allowed: an outcome, an
 // empty queue, or new limits.
 func (o *Outlet) awaitAllowance() {
-	o.rationed.Store(true)
+	o.flags.set(outletRationed, true)
 	o.nextHop().await(o)
 }
 
 // tellAllowance is called after an outcome. It notifies the address if that is waiting for the allowance.
 func (o *Outlet) tellAllowance(by *transport.Conn) {
-	if o.rationed.Load() && o.rationed.Swap(false) {
+	if o.flags.take(outletRationed) {
 		o.tellRoom(by)
 	}
 }
@@ -249,5 +249,5 @@ func (c *Copy) unweigh() (awaited bool) {
 	if queued, limit := a.queued.Add(-n), a.queue.Load(); limit != 0 && queued <= limit && queued+n > limit {
 		a.feeders.notify(nil)
 	}
-	return !c.inTransit() && o.queued.Add(-n) <= 0 && o.rationed.Load() && o.rationed.Swap(false)
+	return !c.inTransit() && o.queued.Add(-n) <= 0 && o.flags.take(outletRationed)
 }

@@ -93,9 +93,10 @@ func (h *Hop) Tell(message []byte, by *transport.Conn) bool {
 	for _, w := range h.Ways() {
 		if s := w.sharedLink(9); s != nil {
 			s.mu.Lock()
-			if len(s.own) < maxOwn {
-				s.own = append(s.own, message)
-				s.owns.Store(true)
+			if own := s.own.Load(); own == nil {
+				s.own.Store(&[][]byte{message})
+			} else if len(*own) < maxOwn {
+				*own = append(*own, message)
 			}
 			s.mu.Unlock()
 			s.Wake(by)
@@ -110,20 +111,20 @@ func (h *Hop) Tell(message []byte, by *transport.Conn) bool {
 func (s *Sender) writeOwn(o *transport.Output) {
 	for s.credit.Left() > 0 {
 		s.mu.Lock()
-		if len(s.own) == 0 {
-			s.own = nil
-			s.owns.Store(false)
+		own := s.own.Load()
+		if own == nil || len(*own) == 0 {
+			s.own.Store(nil)
 			s.mu.Unlock()
 			return
 		}
-		b := s.own[0]
+		b := (*own)[0]
 		t := transferOf(s, 0)
 		room := s.Session().Room(&t)
 		if frames := (len(b) + room - 1) / room; uint32(frames) > s.Session().RemoteWindow() {
 			s.mu.Unlock()
 			return
 		}
-		s.own = s.own[1:]
+		*own = (*own)[1:]
 		s.mu.Unlock()
 		t.DeliveryTag = s.tags.next(1)
 		t.DeliveryID = s.Session().NextDelivery(nil)

@@ -84,7 +84,7 @@ func (s *Sender) NextPriority() (priority int, group any) {
 		c = s.taken[s.next].c
 	}
 	switch {
-	case c == nil, c.d.own, s.owns.Load(): // only a drain or an abort can be due, or credit control messages are waiting
+	case c == nil, c.d.own, s.own.Load() != nil: // only a drain or an abort can be due, or credit control messages are waiting
 		return transport.ControlPriority, nil
 	case s.stream:
 		group = c.outlet

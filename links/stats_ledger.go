@@ -140,7 +140,7 @@ func (b *Balance) Release() {
 	for f := range Fates {
 		s.overflow.addEnded(f, c.Ended[f])
 	}
-	s.overflow.failedAttempts.Add(c.FailedAttempts)
+	s.overflow.ensureFailures().attempts.Add(c.FailedAttempts)
 }
 
 // AddDropped counts n messages for an address as received and dropped. It is for losses that have no Delivery.
@@ -203,7 +203,7 @@ func (l *Ledger) Each(f func(name string, c BalanceCounts, last *Failure)) (tota
 		overflow.Add(s.overflow.counts())
 		s.mu.Unlock()
 		for _, b := range list {
-			visit(b.name, b.counts(), b.lastFailure.Load())
+			visit(b.name, b.counts(), b.lastFailure())
 		}
 	}
 	visit(otherAddresses, overflow, nil)

@@ -18,7 +18,7 @@ func (r *RoutedBalance) Open(conn *transport.Conn, address string) {
 		r.balance = l.Acquire(address)
 	}
 	if r.balance != nil {
-		r.balance.details.routed.Store(true)
+		r.balance.ensureFailures().details.routed.Store(true)
 	}
 }
 

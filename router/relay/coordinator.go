@@ -249,6 +249,7 @@ func (q *request) answered(d *delivery, p *transport.Disposition) bool {
 		q.txn.checkAutoLinks()
 	}
 	s.Counters.Outcome(1, p.State.Kind)
+	s.ep.CountSettled(1)
 	s.settled(d)
 	s.limitFinish()
 	s.conn.Tell(s.other.conn, transport.Post{To: q, State: p.State.Clone()})

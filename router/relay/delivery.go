@@ -69,6 +69,7 @@ func (d *received) Resolved(p *transport.Disposition) bool {
 	if p.Settled {
 		r.settled((*delivery)(d))
 		r.Counters.Outcome(1, p.State.Kind)
+		r.ep.CountSettled(1)
 		r.Counters.Settled(1, d.arrived, r.conn.Now)
 	}
 	return p.Settled
@@ -106,6 +107,7 @@ func (d *sent) Disposed(p *transport.Disposition) bool {
 	}
 	if p.Settled {
 		s.Counters.Outcome(1, p.State.Kind)
+		s.ep.CountSettled(1)
 		s.settled((*delivery)(d))
 	}
 	return p.Settled

@@ -58,7 +58,7 @@ func (n *Anonymous) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason
 // worker or already has waiting jobs. It returns the messages that remain. Pre-settled jobs always remain, since their
 // sender would not learn of the rejection. So do the jobs of a queue with AcceptQueued, whose senders are only slowed.
 func (n *Anonymous) rejectWaitingJobs(a *Address, r *links.Receiver, batch []*links.Delivery) []*links.Delivery {
-	noWorker := a.Gate() == links.GateClosed && a.hooks.Beyond == nil // an edge router may not know of remote workers yet
+	noWorker := a.Gate() == links.GateClosed && a.hooks().Beyond == nil // an edge router may not know of remote workers yet
 	if t := a.Control().Treatment(); !t.WorkQueue || t.AcceptQueued || !noWorker && a.Measure().Waiting == 0 {
 		return batch
 	}

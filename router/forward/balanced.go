@@ -34,13 +34,13 @@ func (p *destinations) balanced(q *queue, d *links.Delivery, c *remoteCredit) *D
 	if s := p.again(q, d, c); s != nil {
 		return s
 	}
-	many := p.run.rest > 1
+	many := p.contest().run.rest > 1
 	best, able := p.choose(q, c), 0
 	least, second := uint32(mostLoad), uint32(mostLoad)
 	if best != nil {
-		least, able = best.currentLoad(), len(p.ready.heap)
+		least, able = best.currentLoad(), len(p.contest().ready.heap)
 		if many {
-			second = p.ready.next()
+			second = p.contest().ready.next()
 		}
 	}
 	for _, s := range p.candidates(q, d, c) {
@@ -61,7 +61,7 @@ func (p *destinations) balanced(q *queue, d *links.Delivery, c *remoteCredit) *D
 	if best == nil {
 		return nil
 	}
-	if rest := int(p.run.rest); many {
+	if rest := int(p.contest().run.rest); many {
 		level := min(int(second-least), rest)
 		if able == 1 {
 			level = rest
@@ -73,7 +73,7 @@ func (p *destinations) balanced(q *queue, d *links.Delivery, c *remoteCredit) *D
 
 // again returns the destination that got the last message if it gets this one, too.
 func (p *destinations) again(q *queue, d *links.Delivery, c *remoteCredit) *Destination {
-	r := &p.run
+	r := &p.contest().run
 	if r.left > 0 && r.queue == q && !r.to.spent(q, d, c) && !r.to.Partial() && !r.to.AwaitRoom() {
 		r.left--
 		r.rest--
@@ -85,7 +85,7 @@ func (p *destinations) again(q *queue, d *links.Delivery, c *remoteCredit) *Dest
 
 // begin notes that s gets n messages in a row, of which this is the first.
 func (p *destinations) begin(q *queue, s *Destination, n int) {
-	r := &p.run
+	r := &p.contest().run
 	r.to, r.queue, r.left = s, q, int16(min(n, maxRun)-1)
 	r.rest--
 }
@@ -93,7 +93,7 @@ func (p *destinations) begin(q *queue, s *Destination, n int) {
 // inARow is how many of n messages, the first of which goes to s, go there in a row.
 func (p *destinations) inARow(s *Destination, n int) int {
 	if len(p.list) > 1 {
-		n = min(n, int(p.run.left)+1)
+		n = min(n, int(p.contest().run.left)+1)
 	}
 	return min(n, int(s.credit()))
 }
@@ -101,7 +101,7 @@ func (p *destinations) inARow(s *Destination, n int) int {
 // gave notes that n messages more have gone to the destination that was chosen last.
 func (p *destinations) gave(n int) {
 	if len(p.list) > 1 {
-		p.run.left -= int16(n)
-		p.run.rest -= int32(n)
+		p.contest().run.left -= int16(n)
+		p.contest().run.rest -= int32(n)
 	}
 }

@@ -93,7 +93,7 @@ func (m *edgeCredit) touch(p *edgePeer) {
 // touchSide touches the peer of the given connection, if there is one.
 func (c *remoteCredit) touchSide(side *links.Side) {
 	if m := c.edgeCredit(); m != nil && m.watch != nil && side != nil {
-		m.touch(m.peers[side])
+		m.touch(m.peers.get(side))
 	}
 }
 

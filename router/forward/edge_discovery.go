@@ -23,7 +23,7 @@ const discoveryTimeout = int64(2 * time.Second)
 // between routers) does not answer if there are no receivers, which makes the wait longer. With such a router, discovery
 // therefore takes place only if messages could miss a receiver without it, or if required is set.
 func (a lockedAddress) discover(required bool) {
-	beyond := a.hooks.Beyond
+	beyond := a.hooks().Beyond
 	if beyond == nil || a.senders.discovered || knownName(a.Key) == address.Management {
 		return
 	}
@@ -46,7 +46,7 @@ func (a lockedAddress) endDiscovery(by *transport.Conn) {
 // CancelDiscovery ends the current discovery, because no answer will come. A later first sender starts discovery again.
 func (a *Address) CancelDiscovery() {
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	la.endDiscovery(nil)
 }
 
@@ -54,7 +54,7 @@ func (a *Address) CancelDiscovery() {
 // discovery ends. In either case it clears the mark that TryUnlink has set.
 func (a *Address) SetDiscovered(known bool, by *transport.Conn) {
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	la.dests.unlinking = false
 	if la.senders.discovered = known; known {
 		la.endDiscovery(by)
@@ -66,7 +66,7 @@ func (a *Address) SetDiscovered(known bool, by *transport.Conn) {
 // link, and the caller must detach it and call SetDiscovered.
 func (a *Address) TryUnlink(s *links.Sender) bool {
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	if la.senders.public > 0 || la.dests.passing.Load() > 0 || la.waitingMessages() > 0 || s.Load() > 0 {
 		return false
 	}

@@ -14,11 +14,11 @@ const indirectSweeps = 30
 // noteIndirectSender is called before messages from an anonymous link or an exchange are enqueued. It takes the lock of the
 // address.
 func (a *Address) noteIndirectSender() {
-	if a.hooks.Beyond == nil || a.multicasts() {
+	if a.hooks().Beyond == nil || a.multicasts() {
 		return
 	}
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	if la.dests.public > 0 {
 		la.renewIndirectSender()
 	}

@@ -23,7 +23,7 @@ func NewInterest(a *Address, changed func()) *Interest {
 // count adds n to the number of the address's senders, and cancels a pending Await.
 func (i *Interest) count(n int32) {
 	a := i.Address.lock()
-	defer a.mu.Unlock()
+	defer a.release()
 	delete(a.senders.waiters, i)
 	a.announceSenders(n)
 }
@@ -37,11 +37,11 @@ func (i *Interest) Discover() {
 		i.fallback.Discover()
 	}
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	if !la.discovering() { // a series of Interests must not prolong the wait
 		la.discover(true)
 	}
-	la.activateIfWaiting()
+	la.activateIfWaiting(nil)
 }
 
 // Await requests a call of changed at the next change of the credit gate (the state that says whether senders get credit) of
@@ -53,7 +53,7 @@ func (i *Interest) Await() {
 	}
 	a := i.Address
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	if la.senders.waiters == nil {
 		la.senders.waiters = make(map[waiter]struct{})
 	}

@@ -56,7 +56,7 @@ func (s *Destination) replicate(apply func(*summary.Replica, []byte, int), encod
 	apply(&c.summary.replica, encoded, s.maxCompiled(before))
 	parts, complete := c.summary.replica.Parts()
 	s.address.mu.Lock()
-	defer s.address.mu.Unlock()
+	defer s.address.release()
 	s.setAlternatives(c, parts, complete, by)
 	s.charge(s.replicaBytes() - before)
 }
@@ -89,7 +89,7 @@ func (s *Destination) replicaBytes() int64 {
 // parts, that destination gets only messages that match a filter in one of them.
 func (a *Address) SetFarSummary(hop *links.Hop, parts []*summary.Compiled, complete bool) {
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	if dest := la.dests.behind(hop); dest != nil && (len(parts) > 0 || dest.wants != nil) {
 		dest.setAlternatives(dest.summaryCondition(), parts, complete, nil)
 	}

@@ -173,7 +173,7 @@ type FilteredReceiver struct {
 // FilteredReceivers lists the receivers of the address that are attached to this router and have a filter or no-local.
 func (a *Address) FilteredReceivers() (list []FilteredReceiver) {
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	if la.dests.selection == nil {
 		return nil
 	}

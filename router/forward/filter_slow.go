@@ -379,7 +379,7 @@ type FilterBacklog struct {
 // the time now it has lasted for a second or has slow filters, and a connection that owns filters is known.
 func (a *Address) FilterBacklog(now int64) (f FilterBacklog, is bool) {
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	b := la.backlog()
 	if b == nil || !b.hasSlow() && (b.usage.busySince == 0 || now-b.usage.busySince < backlogTimeout) {
 		return f, false

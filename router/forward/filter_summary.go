@@ -27,7 +27,7 @@ func (a lockedAddress) wantsAll() bool { return a.Spreads() }
 // routers.
 func (a *Address) ScanSummary(scan *summary.Scan) {
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	switch {
 	case la.subscriber().announcesFilter():
 		scan.Include(la.subscriber().filterSummary, nil)
@@ -51,7 +51,7 @@ func (a *Address) Summary(maxBytes int) (encoded []byte, filtered bool) {
 // topic wants messages from that connection.
 func (a *Address) SummaryFor(r *links.Receiver, maxBytes int) []byte {
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	if la.topic.subscribed(r.Peer().Side) {
 		return nil
 	}
@@ -75,7 +75,7 @@ func (a *Address) SummaryFeed(r *links.Receiver) links.SummaryFeed {
 			la.topic.summarized = true
 		}
 		la.scanFor(scan, side)
-		la.mu.Unlock()
+		la.release()
 		for _, g := range groups {
 			a.topic.scanGroup(g, scan, side)
 		}
@@ -116,11 +116,11 @@ func (a lockedAddress) summaryChanged(by *transport.Conn) {
 	if !a.hasSummary() {
 		return
 	}
-	for r := range a.senders.all {
+	for r := range a.senders.all.entries {
 		a.sendSummary(r, by)
 	}
-	if a.hooks.Receivers != nil && a.hooks.Beyond == nil && a.dests.public > 0 {
-		a.hooks.Receivers(a.Address, true)
+	if a.hooks().Receivers != nil && a.hooks().Beyond == nil && a.dests.public > 0 {
+		a.hooks().Receivers(a.Address, true)
 	}
 }
 

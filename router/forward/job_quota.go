@@ -61,7 +61,7 @@ func (a *Address) FullReceivers() (list []FullReceiver) {
 		return nil
 	}
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	if la.waits.count == 0 && la.remote.wanted() == 0 {
 		return nil
 	}

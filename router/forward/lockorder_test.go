@@ -13,7 +13,7 @@ func TestLockOrderIsChecked(t *testing.T) {
 	var topics Topics
 	var a Address
 	a.mu.Lock()
-	defer a.mu.Unlock()
+	defer a.release()
 	topics.mu.RLock()
 	defer topics.mu.RUnlock()
 	defer func() {

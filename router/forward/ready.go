@@ -114,10 +114,11 @@ func (s *Destination) LoadFell() {
 	if s.catchesUp.Load() && s.catchesUp.Swap(false) {
 		s.Link().Conn().PostFunc(nil, s.checkCaughtUp)
 	}
-	if s.fell.Swap(true) {
+	c := s.set.contest()
+	if c == nil || s.fell.Swap(true) {
 		return
 	}
-	h := &s.set.ready
+	h := &c.ready
 	for {
 		s.fallen = h.fallen.Load()
 		if h.fallen.CompareAndSwap(s.fallen, s) {

@@ -17,7 +17,7 @@ import (
 // gone reports whether a is a reply address of this router that has ended for good. It takes the lock of the address.
 func (a *Address) gone() bool {
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	return la.gone()
 }
 

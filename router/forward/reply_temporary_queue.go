@@ -32,7 +32,7 @@ const (
 
 // hasCreator reports whether the link that created the address, with a dynamic terminus, is still attached.
 func (a lockedAddress) hasCreator() bool {
-	for r := range a.senders.all {
+	for r := range a.senders.all.entries {
 		if r.Info().Dynamic {
 			return true
 		}
@@ -111,6 +111,6 @@ func (a lockedAddress) closedToReceivers() bool {
 func (a *Address) handleCreatorDetached() {
 	a.endPlaceholderIf(func(la lockedAddress, _ *placeholder) bool { return la.closedToReceivers() })
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	la.senders.tell(nil)
 }

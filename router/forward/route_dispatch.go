@@ -219,7 +219,7 @@ func (p *dispatcher) deliver(a *Address, batch []*links.Delivery) {
 func (p *dispatcher) enqueue(a *Address, batch []*links.Delivery) {
 	// The counter keeps TryUnlink from detaching the address's link to the interior router while these messages, which may
 	// have chosen that link, are not enqueued yet.
-	if a.hooks.Beyond != nil && p.unattached(a) {
+	if a.hooks().Beyond != nil && p.unattached(a) {
 		a.dests.passing.Add(1)
 		defer a.dests.passing.Add(-1)
 	}

@@ -29,12 +29,12 @@ func PlacesOf(name string, phases []*Address) (p Places) {
 					p.Routers = append(p.Routers, dest.where.Routers...)
 				}
 			}
-			for side := range la.dests.sides.on {
+			for side := range la.dests.sides.counts().entries {
 				if _, known := sides[side]; !known {
 					sides[side], p.Sides = struct{}{}, append(p.Sides, side)
 				}
 			}
-			la.mu.Unlock()
+			la.release()
 		}
 	}
 	slices.Sort(p.Routers)

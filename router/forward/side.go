@@ -5,14 +5,45 @@ import "sluice/links"
 // sides is what an address knows of where its destinations are, for links of
 // edge connections. It is guarded by the lock of the address.
 type sides struct {
-	elsewhere int                      // destinations that are on no side
-	on        map[*links.Side]int      // destinations of each side that has any; nil before the first
-	tracked   map[*links.Receiver]bool // incoming links that want to know, and what they have been told
+	elsewhere int        // destinations that are on no side
+	edges     *edgeSides // nil until the address has a link of an edge connection
 }
+
+// edgeSides is the part of sides that only an address with links of edge connections needs.
+type edgeSides struct {
+	counts  smallMap[*links.Side, int]      // destinations of each side that has any
+	tracked smallMap[*links.Receiver, bool] // incoming links that want to know, and what they have been told
+}
+
+func (s *sides) ensureEdges() *edgeSides {
+	if s.edges == nil {
+		s.edges = new(edgeSides)
+	}
+	return s.edges
+}
+
+// counts returns the number of destinations of each side that has any. The result may be nil.
+func (s *sides) counts() *smallMap[*links.Side, int] {
+	if s.edges == nil {
+		return nil
+	}
+	return &s.edges.counts
+}
+
+// tracked returns the incoming links that are notified when the result of reaches changes for them. The result may be nil.
+func (s *sides) tracked() *smallMap[*links.Receiver, bool] {
+	if s.edges == nil {
+		return nil
+	}
+	return &s.edges.tracked
+}
+
+// on returns the number of destinations behind an edge connection.
+func (s *sides) on(side *links.Side) int { return s.counts().get(side) }
 
 // reaches tells whether a message from side has a destination that is elsewhere.
 func (s *sides) reaches(side *links.Side) bool {
-	return s.elsewhere > 0 || len(s.on) > 1 || len(s.on) == 1 && s.on[side] == 0
+	return s.elsewhere > 0 || s.counts().len() > 1 || s.counts().len() == 1 && s.on(side) == 0
 }
 
 // An extent sums up where the destinations are, as far as that decides what links are
@@ -23,10 +54,10 @@ type extent struct {
 }
 
 func (s *sides) extent() extent {
-	if s.elsewhere > 0 || len(s.on) > 1 {
+	if s.elsewhere > 0 || s.counts().len() > 1 {
 		return extent{sides: 2}
 	}
-	for side := range s.on {
+	for side := range s.counts().entries {
 		return extent{1, side}
 	}
 	return extent{}
@@ -36,24 +67,21 @@ func (s *sides) extent() extent {
 // looked at only if that makes a difference to one of them.
 func (s *sides) count(side *links.Side, n int) {
 	before := s.extent()
-	if side == nil {
+	switch total := s.on(side) + n; {
+	case side == nil:
 		s.elsewhere += n
-	} else {
-		if s.on == nil {
-			s.on = make(map[*links.Side]int)
-		}
-		s.on[side] += n
-		if s.on[side] == 0 {
-			delete(s.on, side)
-		}
+	case total == 0:
+		s.ensureEdges().counts.delete(side)
+	default:
+		s.ensureEdges().counts.set(side, total)
 	}
-	if len(s.tracked) == 0 || s.extent() == before {
+	if s.tracked().len() == 0 || s.extent() == before {
 		return
 	}
-	for r, told := range s.tracked {
+	for r, told := range s.tracked().entries {
 		side := r.Peer().Side
 		if has := s.reaches(side); has != told {
-			s.tracked[r] = has
+			s.tracked().set(r, has)
 			side.Reach(r, has)
 		}
 	}
@@ -64,12 +92,14 @@ func (s *sides) join(r *links.Receiver) {
 	p := r.Peer()
 	if p.Side != nil && p.Side.Reach != nil {
 		has := s.reaches(p.Side)
-		track(&s.tracked, r, has)
+		s.ensureEdges().tracked.set(r, has)
 		p.Side.Reach(r, has)
 	}
 }
 
 // leave tells that it does not any more.
 func (s *sides) leave(r *links.Receiver) {
-	delete(s.tracked, r)
+	if s.edges != nil {
+		s.edges.tracked.delete(r)
+	}
 }

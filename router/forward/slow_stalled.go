@@ -18,7 +18,7 @@ import (
 // lock of the address.
 func (a *Address) StalledReceivers(before, upstream int64, f func(c *transport.Conn, bytes int64)) {
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	if c, bytes := la.backlog().stalledBy(before); c != nil {
 		f(c, bytes+upstream)
 		upstream = 0

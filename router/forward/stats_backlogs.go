@@ -19,7 +19,7 @@ type Backlog struct {
 // skipped as too slow are left out, since they delay no sender. It takes the lock of the address.
 func (a *Address) Backlogs() (list []Backlog) {
 	la := a.lock()
-	defer la.mu.Unlock()
+	defer la.release()
 	if la.subscriber().isSkipped() {
 		return nil
 	}

@@ -54,7 +54,7 @@ func (a *Address) balance(r *links.Receiver, d *links.Delivery) *links.Balance {
 // been removed acquires none, because it would never be released.
 func (a *Address) acquireBalance(ledger *links.Ledger, name string) *links.Balance {
 	a.mu.Lock()
-	defer a.mu.Unlock()
+	defer a.release()
 	p := a.Stats.parties()
 	removed := a.Stats.totals.Load() != nil
 	if p.balance.Load() == nil && !removed {

@@ -21,6 +21,7 @@ type parties struct {
 	balance atomic.Pointer[links.Balance] // how the messages have ended (stats_balance.go); nil before the first
 
 	toClients, toBrokers uint64 // messages bound to clients and to brokers; guarded by the lock of the address
+	lastArrival          int64  // when a message last arrived, by clock.Now; guarded by the same lock
 }
 
 // parties returns the counts by kind of peer, and allocates them on first use.
@@ -74,8 +75,8 @@ func (a *Address) countViaEdge(r *links.Receiver, batch []*links.Delivery, mayBe
 // hasLinkFrom reports whether the address has an incoming link from the given edge router's connection.
 func (a *Address) hasLinkFrom(side *links.Side) bool {
 	la := a.lock()
-	defer la.mu.Unlock()
-	for r := range la.dests.sides.tracked {
+	defer la.release()
+	for r := range la.dests.sides.tracked().entries {
 		if r.Peer().Side == side {
 			return true
 		}
@@ -90,7 +91,7 @@ func (a *Address) Traffic() traffic.Counts {
 	others := c.FromBrokers + p.relayed.Load() + s.FromRouters.Load() // read before Ingress, which never lags behind
 	c.FromClients = s.Ingress.Load() - others + p.viaEdge.Load()
 	a.mu.Lock()
-	defer a.mu.Unlock()
+	defer a.release()
 	c.ToClients, c.ToBrokers = p.toClients, p.toBrokers
 	if !a.isTopic() {
 		c.FromClients -= min(p.passedUp.Load(), c.FromClients)

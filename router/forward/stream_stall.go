@@ -59,7 +59,7 @@ func (a *Address) abortStalled(now int64) {
 			blocked = append(blocked, d.Link())
 		}
 	}
-	la.mu.Unlock()
+	la.release()
 	for _, s := range blocked {
 		var u links.Upload
 		var awaited bool
@@ -78,7 +78,7 @@ func (a lockedAddress) hasWaitingMessages() bool {
 // stallTimeout returns the stall timeout of the address. It takes the lock of the address.
 func (a *Address) stallTimeout() int64 {
 	a.mu.Lock()
-	defer a.mu.Unlock()
+	defer a.release()
 	return a.StallTimeout
 }
 
@@ -96,8 +96,8 @@ func (a *Address) reportAbort(u links.Upload) {
 	if s := a.subscriber(); s != nil {
 		name = s.spec.Source()
 	}
-	if a.hooks.Stalled != nil {
-		a.hooks.Stalled(u.From, name)
+	if a.hooks().Stalled != nil {
+		a.hooks().Stalled(u.From, name)
 	}
 }
 
@@ -107,7 +107,7 @@ func (a *Address) reportAbort(u links.Upload) {
 func (a *Address) sweepStreams(x *streams, now int64) {
 	la := a.lock()
 	list, blocks, timeout := slices.Collect(maps.Values(x.uploads)), la.blocksOthers(), la.StallTimeout
-	la.mu.Unlock()
+	la.release()
 	var ended, stranded []*upload
 	for _, u := range list {
 		u.From.Conn().Do(func(*transport.Conn) {
@@ -178,12 +178,12 @@ type uploads = map[*links.Receiver]links.Upload
 func (a *Address) eachUpload(all *uploads, f func(links.Upload)) {
 	a.mu.Lock()
 	list := slices.Collect(maps.Values(*all))
-	a.mu.Unlock()
+	a.release()
 	for _, u := range list {
 		u.From.Conn().Do(func(*transport.Conn) {
 			f(u)
 			a.mu.Lock()
-			defer a.mu.Unlock()
+			defer a.release()
 			if (*all)[u.From] == u && !u.Active() {
 				delete(*all, u.From)
 			}

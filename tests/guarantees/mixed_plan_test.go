@@ -122,7 +122,7 @@ type plan struct {
 	seed   uint64
 	origin amqp.SequenceNo // of all counters, under the seeded scheduler
 
-	backlogs bool // see jobsStayWithTheirSender, workerReattaches and backlogMeetsShutdown
+	backlogs bool // see jobsStayWithTheirSender, workerReattaches, fleetGetsCommands and backlogMeetsShutdown
 	greedy   bool // see startGreedyClient
 	squeezed bool // see squeezeNeighbours
 	suspends bool // see suspendAddresses

@@ -102,10 +102,13 @@ func (st *State) fullest(c *Connection) *knownLink {
 	most := int64(0)
 	c.look(nil, func(*transport.Conn) {}, func(link transport.Link) {
 		l, ok := link.(links.Link)
-		if k := st.seen.links[link]; ok && k != nil {
-			if n := l.Status().MessageBytes; n > most {
-				copied := *k
-				found, most = &copied, n
+		if !ok {
+			return
+		}
+		if s := l.Status(); s.MessageBytes > most {
+			found, most = &knownLink{conn: c, link: link, in: s.In, address: s.Key}, s.MessageBytes
+			if k := st.seen.links[link]; k != nil {
+				*found = *k
 			}
 		}
 	})

@@ -18,7 +18,7 @@ func (st *State) Link(id uint64) (v management.Link, ok bool) {
 		return v, false
 	}
 	now := time.Now()
-	v = management.Link{ID: id, Connection: k.conn.ID, Stuck: k.tally.Old, Rate: k.rate, WaitsFor: k.waits, Priority: -1}
+	v = management.Link{ID: id, Connection: k.conn.ID, Stuck: k.tally.Old, WaitsFor: k.waits, Priority: -1}
 	v.WaitReason = string(k.reason)
 	if !k.noCredit.IsZero() {
 		v.NoCredit = now.Sub(k.noCredit)
@@ -73,6 +73,7 @@ func (st *State) view(v *management.Link, k *knownLink) bool {
 		return false
 	}
 	ep := bound.Endpoint()
+	v.Rate = ep.SettleRate(clock.Now())
 	v.Name, v.In, v.Type = ep.Name(), ep.Role() == amqp.RoleReceiver, "router-control"
 	if link, ok := k.link.(links.Link); ok { // links of the control plane count nothing
 		l := link.Status()

@@ -30,7 +30,7 @@ type knownLink struct {
 	conn     *Connection
 	link     transport.Link
 	endpoint *transport.Endpoint
-	seen     time.Time // last
+	listed   bool // management has shown its id, which must then stay the same
 
 	// From its links.Status; zero for a link of the control plane.
 	in      bool
@@ -53,10 +53,7 @@ type knownLink struct {
 	reason   links.WaitReason
 	waits    string    // what it waits for
 	since    time.Time // since when it does
-
-	settled uint64 // deliveries, as of rated
-	rated   time.Time
-	rate    uint32
+	rate     uint32    // settlements per second
 }
 
 // seen is what the last look has found.
@@ -125,9 +122,12 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 	l, last := link.Status(), k.tally
 	k.in, k.address, k.other, k.unsent, k.tally = l.In, l.Key, l.Other, l.Unsent, tallies[k.link]
 	k.stream, k.unsettledLimit = l.Stream, l.UnsettledLimit
-	k.jobTime = 0
+	k.jobTime, k.rate = 0, link.Endpoint().SettleRate(clock.At(now))
 	if !k.in && k.tally.Oldest != 0 {
 		k.jobTime = jobTime(st.addressOf(k.key()))
+	}
+	if l.Unsent > 0 {
+		activateSource(&l) // the address relies on this to expire messages with a long ttl
 	}
 	if l.FailedAttempts > 0 {
 		st.seen.failed[k.link] = failedReceiver{endedDeliveries(l.Counters.Deliveries, k.tally.Deliveries), l.FailedAttempts, l.LastFailure}
@@ -149,6 +149,9 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 	k.granted, k.moved, k.written = granted, moved, written
 	if settled != k.answers {
 		k.answers, k.answered = settled, now
+		if last.Oldest == 0 && k.tally.Oldest != 0 && k.rate == 0 { // no scan may have seen the link since its last answer
+			k.answered = clock.Time(k.tally.Oldest)
+		}
 	}
 	switch {
 	case credit > 0:
@@ -176,11 +179,7 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 	default:
 		k.since = k.next
 	}
-	if d := now.Sub(k.rated); d >= watchInterval {
-		k.rate = uint32(float64(settled-k.settled)/d.Seconds() + 0.5)
-		k.settled, k.rated = settled, now
-	}
-	return k.waits == "" && k.stream.Cause == "" && k.tally.Deliveries == 0 && k.rate == 0 && k.settled == settled &&
+	return k.waits == "" && k.stream.Cause == "" && k.tally.Deliveries == 0 &&
 		l.Unsent == 0 && l.OutgoingBytes == 0 && l.MessageBytes == 0 && l.SessionBytes == 0
 }
 
@@ -251,7 +250,7 @@ func (st *State) Numbers(list []transport.Link) []uint64 {
 	numbers := make([]uint64, len(list))
 	for i, l := range list {
 		if k := st.seen.links[l]; k != nil {
-			numbers[i] = k.id
+			numbers[i], k.listed = k.id, true
 		}
 	}
 	return numbers

@@ -17,6 +17,7 @@ import (
 const (
 	// A subscriber with credit to spare is behind if it has more than minUnsettled unsettled messages, and would need longer
 	// than maxDelay to finish them. A subscriber that acknowledges in batches catches up with each batch.
+	// An address with fewer unsettled messages may not be active (forward's maxUnswept).
 	minUnsettled = 8
 	maxDelay     = 5 * time.Second
 )

@@ -34,9 +34,27 @@ func (st *State) stalledReceivers(senders []*Connection) []stalledReceiver {
 	}
 	waiting, before := map[*transport.Conn]int64{}, clock.Now()-int64(stalledAfter)
 	blame := func(c *transport.Conn, bytes int64) { waiting[c] += bytes }
+	st.activateBlocked()
 	st.Shared.Table.Active(func(a *forward.Address) { a.StalledReceivers(before, inSessions[a.Key], blame) })
 	st.Shared.Table.Topics.StalledByFilters(before, blame)
 	return st.rankStalled(waiting)
+}
+
+// activateBlocked activates the addresses that have bytes waiting for a full socket. An address with only a few such
+// messages may not be active before the next scan.
+func (st *State) activateBlocked() {
+	for _, c := range st.All() {
+		if !c.Driver.Conn().Blocked.Load() {
+			continue
+		}
+		c.look(nil, func(*transport.Conn) {}, func(link transport.Link) {
+			if l, ok := link.(links.Link); ok {
+				if s := l.Status(); s.OutgoingBytes > 0 {
+					activateSource(&s)
+				}
+			}
+		})
+	}
 }
 
 // stalledReceiversOf lists the stalled receivers that get the messages of one address.

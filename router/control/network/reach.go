@@ -117,7 +117,7 @@ func (n *Network) apply(key string) {
 	}
 	for _, w := range wanted {
 		had := farBehind(r.far, w.Hop)
-		if had != nil && had.Cost == w.Cost && slices.Equal(had.Origins, w.Origins) && slices.Equal(had.Routers, w.Routers) {
+		if had != nil && sameFar(*had, w) {
 			continue
 		}
 		if had == nil {
@@ -134,10 +134,17 @@ func (n *Network) apply(key string) {
 			r.address.SetFarSummary(w.Hop, parts, complete)
 		}
 	}
-	r.far = wanted
+	if !slices.EqualFunc(r.far, wanted, sameFar) { // otherwise r.far may be shared with other addresses
+		r.far = wanted
+	}
 	if len(r.routers) == 0 {
 		n.forget(key, r)
 	}
+}
+
+func sameFar(a, b forward.Far) bool {
+	samePath := a.Hop == b.Hop && a.Partner == b.Partner && a.Cost == b.Cost
+	return samePath && slices.Equal(a.Origins, b.Origins) && slices.Equal(a.Routers, b.Routers)
 }
 
 // drop ends a destination of an address.

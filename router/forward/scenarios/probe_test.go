@@ -31,7 +31,11 @@ func isShared(a *forward.Address) bool {
 }
 
 // stepsOf is how many receivers have been looked at or moved to choose among them.
-func stepsOf(a *forward.Address) int { return int(field(a, "dests", "ready", "steps").Int()) }
+func stepsOf(a *forward.Address) int {
+	contested := field(a, "dests", "contested")
+	contest := reflect.NewAt(contested.Type().Field(0).Type.Elem().Elem(), contested.FieldByName("v").UnsafePointer()) // an atomic.Pointer
+	return int(contest.Elem().FieldByName("ready").FieldByName("steps").Int())
+}
 
 // visitsOf is how many edge peers and queues have been looked at.
 func visitsOf(a *forward.Address) (n int) {

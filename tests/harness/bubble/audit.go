@@ -58,7 +58,7 @@ var counters = map[string]struct{ idle, stopped, follow string }{
 		idle: "waits.messages senders.unrouted senders.suspended streams.waiting streams.stranded multicast.load.shared " +
 			"multicast.load.streams.bytes remote.edges.sums.storedWaiting",
 		stopped: "dests.credit dests.local dests.public senders.public senders.waiters " +
-			"remote.edges.peers remote.edges.sums",
+			"remote.edges.peers.key remote.edges.peers.many remote.edges.sums",
 		follow: "dests.list",
 	},
 	"forward.Destination": {idle: "atQuota", follow: "Outlet"},

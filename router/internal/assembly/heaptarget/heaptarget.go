@@ -5,8 +5,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"sync/atomic"
-
-	"sluice/buffers"
 )
 
 const (
@@ -14,10 +12,11 @@ const (
 	// little memory, and saves a router that has just started from frequent collections.
 	smallHeap        = 16 << 20 // bytes
 	smallHeapPercent = 200
-	// largeHeap is the live size above which the heap may grow by only half, if most of it is messages. The collector does
-	// not scan messages, so frequent collections cost little.
+	// largeHeap is the live size above which the heap may grow by only two fifths. That costs little CPU time: such a heap
+	// consists either of messages, which the collector does not scan, or of many links and addresses, whose traffic
+	// causes little garbage.
 	largeHeap        = 64 << 20 // bytes
-	largeHeapPercent = 50
+	largeHeapPercent = 40
 	usualHeapPercent = 100
 )
 
@@ -47,20 +46,19 @@ func (t *tuner) collected() {
 		return
 	}
 	live, _ := t.live()
-	if percent := heapPercent(live, buffers.InUse()+buffers.Pooled()); percent != t.percent {
+	if percent := heapPercent(live); percent != t.percent {
 		t.percent = percent
 		debug.SetGCPercent(percent)
 	}
 	t.awaitCollection()
 }
 
-// heapPercent returns the percentage by which the heap may grow until the next collection, given the live bytes and the
-// bytes in message buffers.
-func heapPercent(live, messages int64) int {
+// heapPercent returns the percentage by which the heap may grow until the next collection, given the live bytes.
+func heapPercent(live int64) int {
 	switch {
 	case live < smallHeap:
 		return smallHeapPercent
-	case live > largeHeap && messages > live/2:
+	case live > largeHeap:
 		return largeHeapPercent
 	}
 	return usualHeapPercent

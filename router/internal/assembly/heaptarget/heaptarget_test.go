@@ -22,18 +22,9 @@ func TestHeapTargetFollowsCollections(t *testing.T) {
 }
 
 func TestHeapPercent(t *testing.T) {
-	const mib = 1 << 20
-	for name, tt := range map[string]struct {
-		live, messages int64 // MiB
-		want           int
-	}{
-		"a router that does little":         {8, 4, 200},
-		"many messages":                     {100, 80, 50},
-		"many connections and few messages": {100, 40, 100},
-		"of middle size":                    {40, 39, 100},
-	} {
-		if got := heapPercent(tt.live*mib, tt.messages*mib); got != tt.want {
-			t.Errorf("%s: %d %%, want %d %%", name, got, tt.want)
+	for liveMiB, want := range map[int64]int{8: 200, 40: 100, 64: 100, 65: 40, 1000: 40} {
+		if got := heapPercent(liveMiB << 20); got != want {
+			t.Errorf("%d MiB may grow by %d %%, want %d %%", liveMiB, got, want)
 		}
 	}
 }

@@ -20,9 +20,8 @@ type reach struct {
 	address *forward.Address
 	far     []forward.Far // what the address has been told
 
-	awake      *list.Element // in dormancy.awake; nil if the address cannot be dormant
-	awakeUntil int64         // by clock.Now; see minAwake
-	used       bool          // see dormancy.used
+	awake *list.Element // in dormancy.awake; nil if the address cannot be dormant
+	used  bool          // see dormancy.used
 }
 
 // location is a router that has an address, and how it treats it.

@@ -149,6 +149,30 @@ func TestQuietAddress_BacklogIsSwept(t *testing.T) {
 	})
 }
 
+// The window of a next hop grows with its load, and only the sweep shrinks it again. Messages take a next hop if the other
+// router grants no credit for their address: it runs Qpid Dispatch, or, as here, treats the address as multicast.
+func TestQuietAddress_NextHopIsSwept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		treats := func(d config.Distribution) bubble.Options {
+			return bubble.Options{Addresses: []config.Address{{Prefix: "q", Distribution: d}}}
+		}
+		mesh := bubble.NewMesh(t, treats(config.Closest), "A")
+		a, b := mesh.Router("A"), mesh.Add(treats(config.Multicast), "B")
+		b.Receiver("device", "q", 10)
+		mesh.Line().Settle()
+		service := a.Sender("service", "q")
+		time.Sleep(time.Minute)
+		if isSwept(a, "M0q") {
+			t.Fatal("the address is swept before any message")
+		}
+		service.Write(amqptest.With(amqptest.Transfer(0, 0), amqptest.Text("command")))
+		synctest.Wait()
+		if !isSwept(a, "M0q") {
+			t.Error("the address is not swept after a message to its next hop")
+		}
+	})
+}
+
 func TestQuietAddress_FullSocketIsBlamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{MemoryLimit: 64 << 20})

@@ -12,7 +12,11 @@ import (
 // fleetGetsCommands sends one message to each of many quiet addresses, whose receivers share a session. The session's window
 // admits only a few. The others wait in their links, where they must expire although nothing else happens at their addresses.
 func (m *mixed) fleetGetsCommands() {
-	const devices, window = 40, 4
+	const window = 4
+	devices := 40
+	if m.greedy {
+		devices = 8 // the router is near its limit of addresses, and admits only a few for each connection
+	}
 	p := m.startProbe("commands to quiet addresses arrive or expire", 2)
 	if p == nil {
 		return

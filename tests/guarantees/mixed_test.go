@@ -152,7 +152,7 @@ func (m *mixed) stir() {
 	add(m.lateWorkers, 1, m.workerComesLate)
 	add(m.backlogs, 1, m.jobsStayWithTheirSender)
 	add(m.backlogs, 1, m.workerReattaches)
-	add(m.backlogs && !m.greedy, 1, m.fleetGetsCommands) // beside a greedy client, only a few links are admitted
+	add(m.backlogs, 1, m.fleetGetsCommands)
 	add(m.backlogs && m.shutdowns, 1, m.backlogMeetsShutdown)
 	add(m.acceptQueued && m.shutdowns, 3, m.acceptedJobsMeetShutdown)
 	add(m.singleActive, 1, m.activeReceiverHangs)

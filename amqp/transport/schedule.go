@@ -122,7 +122,7 @@ func (c *Conn) rank() (all []candidate, firstParked candidate) {
 				next.own, next.group = l.NextPriority()
 			}
 			if next.own != int(e.priority) || next.group != nil {
-				e.priority = notParkable // so that an entry in parkedLinks does not hold up those behind it
+				e.priority = notParkable // so that its entry in parkedLinks does not hold up later links
 			}
 			next.priority = c.inThisWrite(next.own)
 			all = append(all, next)

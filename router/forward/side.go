@@ -12,7 +12,7 @@ type sides struct {
 // edgeSides is the part of sides that only an address with links of edge connections needs.
 type edgeSides struct {
 	counts  smallMap[*links.Side, int]      // destinations of each side that has any
-	tracked smallMap[*links.Receiver, bool] // incoming links that want to know, and what they have been told
+	tracked smallMap[*links.Receiver, bool] // incoming links to notify, each with its last result of reaches
 }
 
 func (s *sides) ensureEdges() *edgeSides {

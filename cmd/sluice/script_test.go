@@ -41,7 +41,7 @@ func userHome(ts *testscript.TestScript, _ bool, _ []string) {
 }
 
 func TestScripts(t *testing.T) {
-	needUnix(t, "sh and signals")
+	needShell(t)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata",
 		Setup: func(e *testscript.Env) error {

@@ -15,7 +15,7 @@ import (
 // make and the packages take the version from a script, and a plain go build from the go command.
 func TestVersionIsTheSameHoweverBuilt(t *testing.T) {
 	slow.Test(t)
-	needUnix(t, "sh")
+	needShell(t)
 	git, err := exec.LookPath("git")
 	if err != nil {
 		t.Skip(err)

@@ -45,6 +45,7 @@ func sharedRabbit(t testing.TB) *rabbit {
 // switch to the system's user and data.
 func findRabbit(t testing.TB, version string) (sbin, bin string) {
 	t.Helper()
+	harness.SkipQuickRun(t, "RabbitMQ")
 	for _, path := range harness.ToolPaths("rabbitmq-server") {
 		script, err := filepath.EvalSymlinks(path)
 		must(t, err)

@@ -12,6 +12,7 @@ import (
 // Tool returns the path of an external program, or ends the test with Missing.
 func Tool(t testing.TB, name string) string {
 	t.Helper()
+	SkipQuickRun(t, name)
 	paths := ToolPaths(name)
 	if len(paths) == 0 {
 		Missing(t, name)

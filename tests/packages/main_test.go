@@ -4,6 +4,7 @@ package packages
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -24,7 +25,8 @@ import (
 const inside = "SLUICE_TEST_INSIDE"
 
 func TestMain(m *testing.M) {
-	if os.Getenv(inside) != "" || os.Geteuid() != 0 {
+	flag.Parse()
+	if os.Getenv(inside) != "" || os.Geteuid() != 0 || harness.IsQuickRun() { // root in a container may not create namespaces
 		os.Exit(run(m))
 	}
 	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)

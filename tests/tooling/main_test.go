@@ -25,6 +25,7 @@ type workspace struct {
 // newWorkspace returns a workspace with copies of some files of the checkout.
 func newWorkspace(t *testing.T, files ...string) *workspace {
 	t.Helper()
+	harness.SkipQuickRun(t, "make and bash")
 	// The flags of an enclosing make and the repository of a git hook must not leak in.
 	w := &workspace{t: t, dir: t.TempDir()}
 	for _, v := range os.Environ() {

@@ -55,6 +55,9 @@ func TestTrustSettings(t *testing.T) {
 	mid := newAuthority(t, "mid").signedBy(t, root)
 	mail := newAuthority(t, "mail").signedBy(t, root, x509.ExtKeyUsageEmailProtection)
 	openssl, _ := exec.LookPath("openssl")
+	if version, _ := exec.Command(openssl, "version").Output(); !strings.HasPrefix(string(version), "OpenSSL") {
+		openssl = "" // LibreSSL, which macOS has under this name, does not know anyExtendedKeyUsage
+	}
 	for _, c := range []struct {
 		root             string
 		issuer           *authority

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -39,7 +40,9 @@ func TestFiles(t *testing.T) {
 	os.Symlink("../secret", filepath.Join(root, "escape"))
 	os.Symlink("/etc/hostname", filepath.Join(root, "outside"))
 	os.Symlink("a.json", filepath.Join(root, "inside"))
-	if out, err := exec.Command("mkfifo", filepath.Join(root, "fifo")).CombinedOutput(); err != nil {
+	if out, err := exec.Command("mkfifo", filepath.Join(root, "fifo")).CombinedOutput(); errors.Is(err, exec.ErrNotFound) {
+		t.Skip(err)
+	} else if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	h := Handler(Options{Root: root, Healthz: true})

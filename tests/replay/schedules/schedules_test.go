@@ -23,6 +23,9 @@ func TestSelectsTestsInFakeTime(t *testing.T) {
 }
 
 func TestReportsEachFailingSeed(t *testing.T) {
+	if _, err := os.Stat("/bin/sh"); err != nil {
+		t.Skip(err)
+	}
 	t.Chdir(t.TempDir())
 	t.Setenv("SEED", "5")
 	if err := os.WriteFile("odd", []byte("#!/bin/sh\necho; exit $((SEED % 2))\n"), 0o700); err != nil {

@@ -25,17 +25,38 @@ func TestUnsuitableToolchains(t *testing.T) {
 	}
 }
 
-func TestUsesTheGivenGoCommand(t *testing.T) {
+// useUnknownGo has replay use a go command that only records its calls, and to which the seeded scheduler does not apply.
+func useUnknownGo(t *testing.T) (calls func() string) {
+	if _, err := os.Stat("/bin/sh"); err != nil {
+		t.Skip(err)
+	}
 	wrapper := filepath.Join(t.TempDir(), "go")
 	if err := os.WriteFile(wrapper, []byte("#!/bin/sh\necho $1 >>\"$0.calls\"; echo {}\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("GO", wrapper)
+	return func() string {
+		recorded, _ := os.ReadFile(wrapper + ".calls")
+		return string(recorded)
+	}
+}
+
+func TestUsesTheGivenGoCommand(t *testing.T) {
+	calls := useUnknownGo(t)
+	t.Setenv("SEED_REQUIRED", "")
 	if err := run([]string{"./missing"}); err != nil {
 		t.Fatal(err)
 	}
-	if calls, _ := os.ReadFile(wrapper + ".calls"); string(calls) != "env\ntest\n" {
-		t.Errorf("the command was called for %q, want env and test", calls)
+	if calls() != "env\ntest\n" {
+		t.Errorf("the command was called for %q, want env and test", calls())
+	}
+}
+
+func TestRequiredSchedulerHasNoFallback(t *testing.T) {
+	calls := useUnknownGo(t)
+	t.Setenv("SEED_REQUIRED", "1")
+	if err := run([]string{"./missing"}); err == nil || calls() != "env\n" {
+		t.Errorf("got %v after the calls %q, want an error and no test", err, calls())
 	}
 }
 

@@ -190,6 +190,10 @@ func TestClientsDoNotFillTheLog(t *testing.T) {
 		}
 		conn.Close()
 	}
+	// Close does not wait for the router, which would log a connection that it still has as closed by its shutdown.
+	for len(r.Inside().Connections()) > 0 && ctx.Err() == nil {
+		time.Sleep(time.Millisecond)
+	}
 	log := r.end()
 	seconds := int(time.Since(began)/time.Second) + 1
 	for _, kind := range []string{"Connection Opened", "Connection Closed"} {
@@ -200,7 +204,7 @@ func TestClientsDoNotFillTheLog(t *testing.T) {
 			held += more
 		}
 		if lines < 10 || lines > 10*seconds || lines+held != n {
-			t.Errorf("%s: %d lines in less than %d s and %d more, of %d", kind, lines, seconds, held, n)
+			t.Errorf("%s: %d lines in less than %d s and %d more, of %d:\n%s", kind, lines, seconds, held, n, log)
 		}
 	}
 }

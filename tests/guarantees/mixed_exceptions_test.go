@@ -240,13 +240,25 @@ func (c coverage) add(run coverage) {
 	}
 }
 
-// report logs the counts, and fails if exceptions have excused over a tenth of the messages of the first 2,000 seeds.
-// A few floods decide that share in a smaller sample.
+// maxExcused returns the percentage of all messages that exceptions may excuse in a run of so many seeds. A few floods
+// decide that share in a small sample, so the only small sample with a limit is CI's, in which the share is 4.9%.
+func maxExcused(seeds int) int {
+	switch {
+	case *mixedFirst > 0, *mixedTime > 0, *mixedWith+*mixedWithout != "":
+	case seeds == ciSeeds && seeded():
+		return 7
+	case seeds >= 2000:
+		return 10
+	}
+	return 100
+}
+
+// report logs the counts, and fails if exceptions have excused too many messages.
 func (c coverage) report(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(c)) {
 		t.Logf("%9d %s", c[name], name)
 	}
-	if *mixedFirst <= 0 && *mixedSeeds >= 2000 && c[excusedMessages] > c[allMessages]/10 {
-		t.Errorf("exceptions excused %d of %d messages, want at most a tenth", c[excusedMessages], c[allMessages])
+	if limit := maxExcused(c[allRuns]); 100*c[excusedMessages] > limit*c[allMessages] {
+		t.Errorf("exceptions excused %d of %d messages, want at most %d%%", c[excusedMessages], c[allMessages], limit)
 	}
 }

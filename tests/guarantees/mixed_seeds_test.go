@@ -28,6 +28,9 @@ var (
 	mixedWithout = flag.String("mixed.without", "", "features that no run has, separated by commas")
 )
 
+// ciSeeds is the number of seeds that run without -short and other flags.
+const ciSeeds = 40
+
 // TestMixed runs everything at once: each seed draws a topology, kinds of addresses, messages and
 // clients, and faults. Each has a process of its own, so it replays alone, and a panic ends no other.
 func TestMixed(t *testing.T) {
@@ -82,7 +85,7 @@ func chosenSeeds() iter.Seq2[int, int] {
 	case testing.Short():
 		n = 8
 	default:
-		n = 40
+		n = ciSeeds
 	}
 	return func(yield func(int, int) bool) {
 		for i := 0; n == 0 || i < n; i++ {

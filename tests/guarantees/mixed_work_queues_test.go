@@ -154,6 +154,20 @@ func (c *crew) lacks(job *message) string {
 	return ""
 }
 
+// repeated describes a job that was handed out again after a worker had accepted it, unless an outage may have lost the
+// outcome on its way.
+func (c *crew) repeated(job *message) string {
+	i := slices.IndexFunc(job.verdicts, func(v verdict) bool { return v.outcome == messaging.StateAccepted })
+	if i < 0 || i == len(job.verdicts)-1 && job.verdicts[i].by == job.receivers[len(job.receivers)-1] {
+		return ""
+	}
+	if c.m.disrupted(job.sentAt, job.receivedAt) {
+		c.m.coverage["jobs repeated in an outage"]++
+		return ""
+	}
+	return fmt.Sprintf("was accepted by %s, and also went to %s", job.verdicts[i].by.name, job.receivers[len(job.receivers)-1].name)
+}
+
 func (m *mixed) checkCrews() {
 	for _, c := range m.crews {
 		c.hire()
@@ -165,6 +179,9 @@ func (m *mixed) checkCrews() {
 			m.coverage["jobs of work queues"]++
 			if lack := c.lacks(job); lack != "" {
 				m.violation("job lost", "%s: %v (%d bytes) %s; %s", c.address, job, job.size, lack, c.ledger.status())
+			}
+			if repeat := c.repeated(job); repeat != "" {
+				m.violation("job repeated", "%s: %v %s", c.address, job, repeat)
 			}
 		}
 	}

@@ -355,7 +355,8 @@ func TestPolicy_Limits(t *testing.T) {
 func TestPolicy_LinkRoutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{LinkRoutes: orders, Vhosts: everybody(func(g *config.Group) {
-			g.Sources, g.Targets, g.AllowDynamicSource, g.MaxMessageSize = []string{"orders.new"}, []string{"orders.new"}, true, 100
+			// The broker is in this group too. It may serve every address, so only the client's rights refuse a link.
+			g.Sources, g.Targets, g.AllowDynamicSource, g.MaxMessageSize = []string{"orders.new"}, []string{"orders.*"}, true, 100
 		})})
 		l := route(r, r.Broker("broker"), Sending("s", 0, "orders.new"))
 		if l.answered.MaxMessageSize != 100 {

@@ -10,7 +10,7 @@ import (
 	"sluice/router/qd"
 )
 
-// unbounded is the link limit that means "no limit".
+// unbounded is the lowest link limit that means "no limit".
 const unbounded = math.MaxInt32
 
 var errLinkLimit = amqp.Errorf(amqp.CondResourceLimitExceeded, "link disallowed by local policy")
@@ -51,7 +51,7 @@ func (p Principal) ManagementReach() (own, others bool) {
 		return false, false
 	}
 	mayAsk := func(router string) bool { return p.Decide(Send, router+address.Management).Err == nil }
-	return true, p.linkLimit(true) == unbounded && mayAsk("_topo/0/any/") && mayAsk("_edge/any/")
+	return true, p.linkLimit(true) >= unbounded && mayAsk("_topo/0/any/") && mayAsk("_edge/any/")
 }
 
 func (p Principal) linkLimit(sends bool) int {

@@ -67,6 +67,23 @@ func TestRouteKeepsTransfers(t *testing.T) {
 			l := receiving(t, 1)
 			check(t, l.sends, l.client, func() { l.client.Write(Accept(0)) })
 		}))
+		if name == "aborted" {
+			continue
+		}
+		t.Run(name+", in several frames", bubbles(func(t *testing.T) {
+			l, in, payload := receiving(t, 1), Transfer(0, 0), bytes.Repeat([]byte("x"), 10_000)
+			change(in)
+			l.sends(More(in), payload)
+			l.sends(More(Next(0)), payload)
+			l.sends(Next(0), payload)
+			out, got, _ := l.client.Message("")
+			if a, b := in.Append(nil), out.Append(nil); !bytes.Equal(a, b) || len(got) != 3*len(payload) {
+				t.Errorf("got  %s and %d bytes\nwant %s", frames.Format(0, b), len(got), frames.Format(0, a))
+			}
+			if !in.Settled {
+				l.client.Write(Accept(0))
+			}
+		}))
 	}
 }
 

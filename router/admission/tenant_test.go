@@ -1,6 +1,9 @@
 package admission
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // No hostname or address of a tenant leads out of its space.
 func TestTenant_Space(t *testing.T) {
@@ -23,5 +26,8 @@ func TestTenant_Space(t *testing.T) {
 		if short := tenant.short(long); want == "acme/q" && short != "q" {
 			t.Errorf("%q comes back as %q", long, short)
 		}
+	}
+	if _, refusal := tenant.long("/"); !strings.Contains(refusal.Description, "nothing after its last slash") {
+		t.Errorf("an empty name: %v", refusal)
 	}
 }

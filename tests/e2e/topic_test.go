@@ -307,9 +307,12 @@ func TestTopic_SharedAsJMS(t *testing.T) {
 func TestTopic_Refusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := bubble.New(t, topicOptions).Connect("client")
-		for _, source := range []string{"t/#/a", "t//*", "$share//t/a"} {
+		for _, source := range []string{"t/#/a", "t//*"} {
 			wantSourceRefused(p, source, amqp.CondInvalidField)
 		}
+		p.Write(Receiving("unnamed", 0, "$share//t/a"))
+		p.Until("the share's name is empty", "detach closed ~condition=amqp:invalid-field ~NAME|SUFFIX")
+		p.Write(Detach(0, true))
 		wantSourceRefused(p, "t/*/"+strings.Repeat("a", 2000), amqp.CondResourceLimitExceeded)
 		wantSourceRefused(p, "t"+strings.Repeat("/*", 32), amqp.CondResourceLimitExceeded)
 		wantSourceRefused(p, "_$sluice.1/s/oACgA3QvI6AAoACgAA", amqp.CondNotAllowed) // the hidden address of t/#

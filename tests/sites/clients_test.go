@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -206,13 +207,20 @@ func TestClientsAndListenersAreNoSites(t *testing.T) {
 		}
 
 		token := m.inviteWith(enroll.Invitation{Name: "oslo", Role: enroll.Interior, Via: clientAt("shop")})
-		m.failsWith(m.join(token), "listener for clients")
+		err := m.join(token)
+		m.failsWith(err, "listener for clients")
+		if errors.Is(err, enroll.ErrConnect) {
+			m.Errorf("the refusal is reported as a failure to connect: %v", err)
+		}
 
 		// An interior site that is pointed at an edge site's listener does not take it for a router.
 		m.add("lyon", enroll.Interior, "paris")
 		m.stop("lyon")
 		m.start("lyon", "host: paris, port: 1, peerIds: paris", "host: shop.example, port: 2")
 		m.connected("lyon")
+		if status := fmt.Sprint(m.routers["lyon"].Connectors()); !strings.Contains(status, "listener for clients") {
+			m.Errorf("the connector has failed for another reason: %s", status)
+		}
 	})
 }
 
@@ -365,6 +373,7 @@ func TestExistingSiteGetsClientHosts(t *testing.T) {
 		if time.Sleep(5 * time.Second); ann.isOpen() {
 			m.Error("a user stays at an edge site that has lost the mark")
 		}
+		m.failsWith(ann.conn.Err(), "no longer in the mesh's configuration")
 	})
 }
 

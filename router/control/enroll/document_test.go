@@ -57,6 +57,9 @@ func TestDocumentsThatAreRefused(t *testing.T) {
 		if got := k.current().Newest(); got.Version != held.Version || err == nil && name != "older" {
 			t.Errorf("%s: error %v, content %s", name, err, got.Content)
 		}
+		if want := map[string]string{"truncated": "JSON", "padded": "the limit is"}[name]; want != "" && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: another check has refused it: %v", name, err)
+		}
 	}
 	check(k.acceptDocument(overlay.Site{Edge: true}, newer.envelope))
 	if k.acceptVerifiers(overlay.Site{}, []byte("eve:x")) == nil || !k.current().awaitsVerifiers() {

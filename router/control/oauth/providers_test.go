@@ -78,7 +78,7 @@ func TestKeyChanges(t *testing.T) {
 		token, want string
 	}{
 		"rotation without kid": {second, 0, newToken, "accepted"},
-		"foreign key":          {first, 0, newToken, "refused"},
+		"foreign key":          {first, 0, newToken, "forged"},
 		"empty set":            {`{"keys":[]}`, freshKeys, oldToken, "refused"},
 		"null set":             {`{"keys":null}`, freshKeys, oldToken, "refused"},
 		"no signing key":       {`{"keys":[{"kty":"RSA","use":"enc"}]}`, freshKeys, oldToken, "refused"},
@@ -110,7 +110,8 @@ func TestKeyChanges(t *testing.T) {
 			time.Sleep(test.after + 10*time.Second)
 			_, err := p.Verify(t.Context(), netip.Addr{}, test.token)
 			_, refused := errors.AsType[*Refusal](err)
-			if !map[string]bool{"accepted": err == nil, "refused": refused, "busy": errors.Is(err, sasl.ErrBusy)}[test.want] {
+			results := map[string]bool{"accepted": err == nil, "refused": refused, "forged": errors.Is(err, errSignature), "busy": errors.Is(err, sasl.ErrBusy)}
+			if !results[test.want] {
 				t.Errorf("%s: got %v, want %s", name, err, test.want)
 			}
 		})

@@ -15,7 +15,7 @@ func TestRights_BothSpellingsOfTheUser(t *testing.T) {
 	d := Decision{group: &group{Group: new(config.Group), sources: names, targets: names}}
 	for _, alias := range []string{"old", ""} {
 		r := d.Rights(&Caller{User: "new", Alias: alias})
-		for to, want := range map[string]bool{"inbox.new": true, "inbox.old": alias != "", "inbox.": false, "inbox.other": false} {
+		for to, want := range map[string]bool{"inbox.new": true, "inbox.old": alias != "", "inbox.": false, "inbox.other": false, "new": false} {
 			if r.May(true, to) != want || r.May(false, to) != want || (r.Send([]byte(to)) == nil) != want {
 				t.Errorf("alias %q, address %s: want %v", alias, to, want)
 			}

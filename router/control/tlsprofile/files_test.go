@@ -101,6 +101,8 @@ func TestNothingIsSkippedSilently(t *testing.T) {
 		{cas, "\xfe\xed\xfe\xed\x00", "keytool"},
 		{crls, list + list[:100], "incomplete"},
 		{crls, der + der[:50], "at byte"},
+		{crls, string(a.cert.Raw), "is DER, but no valid revocation list"},
+		{crls, ca, "has no revocation list"},
 		{crls, strings.Repeat(der, maxCRLs+1), "more than"},
 		{crls, list + der, path},
 		{names, `{"a": "b", "a": "c"}`, "several names"},

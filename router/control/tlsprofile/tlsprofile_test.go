@@ -345,6 +345,11 @@ func TestParseCiphers(t *testing.T) {
 			t.Errorf("%q: %s", text, name(suites))
 		}
 	}
+	for text, want := range map[string]string{"NOSUCH": "there is no cipher suite or group", "ALL:!ALL": "allows no cipher suite"} {
+		if _, err := parseCiphers(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
+	}
 	if suites, err := parseCiphers("HIGH"); err != nil || slices.Contains(suites, tls.TLS_RSA_WITH_RC4_128_SHA) {
 		t.Errorf("HIGH: %s, %v", name(suites), err)
 	}

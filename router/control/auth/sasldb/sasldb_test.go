@@ -2,6 +2,7 @@ package sasldb
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -62,7 +63,9 @@ func TestDamagedFiles(t *testing.T) {
 		{"encrypted", changed(atEncrypted, 1)},
 		{"checksums", changed(atFlags, 1)},
 		{"damaged", changed(atPageSize, 1)},
-		{"damaged", changed(4096+atNext, 1)}, // a page that is used twice
+		{"damaged", changed(atPageSize, 0, 0, 0, 0)},
+		{"damaged", changed(atPageSize, 0, 0, 0, 1)}, // without its own check, this would count as an incomplete file
+		{"damaged", changed(4096+atNext, 1)},         // a page that is used twice
 		{"damaged", changed(4096+atType, 9)},
 		{"damaged", changed(4096+pageHead, 0xff, 0xff)}, // an entry that goes beyond its page
 		{"damaged", changed(4096+atEntries, 1)},
@@ -94,6 +97,11 @@ func TestDamagedLMDB(t *testing.T) {
 		if list, err := Read(data); err == nil || !Is(data) {
 			t.Errorf("byte %d: read %d users", at, len(list))
 		}
+	}
+	data := bytes.Clone(whole)
+	clear(data[lmdbPageSize:][:4])
+	if _, err := Read(data); !errors.Is(err, errDamaged) {
+		t.Errorf("pages of 0 bytes: %v", err)
 	}
 }
 

@@ -269,7 +269,11 @@ func TestStrangersAreBounded(t *testing.T) {
 		} {
 			p, err := listen.Dialer{Sockets: m, TLS: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{c.protocol}}}.Dial(m.Context(), "paris:1")
 			m.ok(err)
-			_ = p.Conn.SetDeadline(time.Now().Add(6 * time.Second))
+			timeout := time.Second // so that the request timeout cannot stand in for the limit on size
+			if c.input == "" {
+				timeout = 6 * time.Second
+			}
+			_ = p.Conn.SetDeadline(time.Now().Add(timeout))
 			_, _ = io.WriteString(p.Conn, c.input) // the refusal may come first
 			reply, err := io.ReadAll(p.Conn)
 			m.says(fmt.Sprint(string(reply), err), c.want)

@@ -1,10 +1,10 @@
-//go:build !linux
+//go:build !linux || portable
 
 package driver
 
 import "net"
 
-// Poll returns c: event loops exist only on Linux.
+// Poll returns c: event loops exist only on Linux, and not with the build tag portable.
 func Poll(c net.Conn) net.Conn { return c }
 
 func newWire(c net.Conn) wire { return newStreamWire(c) }

@@ -15,6 +15,7 @@ import (
 	"sluice/cmd/internal/command"
 	"sluice/cmd/internal/markdown"
 	"sluice/deploy"
+	"sluice/internal/platform"
 	"sluice/router/control/schema"
 )
 
@@ -134,7 +135,7 @@ func chapterNames(chapters []deploy.Chapter) (names []string) {
 // show writes Markdown. On a terminal it is easy to read, with a pager if there is one.
 func show(w io.Writer, text string) error {
 	f, ok := w.(*os.File)
-	if !ok || !term.IsTerminal(int(f.Fd())) {
+	if !ok || !term.IsTerminal(int(f.Fd())) || !platform.EnableEscapes(f) {
 		_, err := io.WriteString(w, text)
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 	"net"
 	"os"
 	"strings"
-	"syscall"
 	"time"
 
 	goamqp "github.com/Azure/go-amqp"
@@ -18,6 +17,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/sasl"
 	"sluice/cmd/internal/render"
+	"sluice/internal/platform"
 )
 
 // Error is a failure to connect. Its text is one line.
@@ -48,7 +48,7 @@ func (t *target) explain(err error) error {
 		return fmt.Errorf("%s: the server does not accept AMQP over WebSocket (%s); check the path of the URL, and set websockets: yes in the listener", what, none.status)
 	case strings.Contains(err.Error(), "malformed HTTP"):
 		return fmt.Errorf("%s: the port does not speak HTTP; use %s://", what, strings.Replace(t.url.Scheme, "ws", "amqp", 1))
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case errors.Is(err, platform.ErrConnRefused):
 		return fmt.Errorf("%s: connection refused; no program listens on this port. \"sluice run\" starts a router", what)
 	case strings.Contains(err.Error(), string(frames.AMQP091)), strings.Contains(err.Error(), "protocol version 0.9.1"): // of the login, and of go-amqp
 		return fmt.Errorf("%s: the server speaks AMQP 0.9.1, like RabbitMQ, and not AMQP 1.0; check the host and the port", what)
@@ -86,7 +86,7 @@ func (t *target) explain(err error) error {
 		return fmt.Errorf("%s: the server does not offer SASL %s; %s", what, strings.Join(mechanisms(t.sasl), " or "), t.otherwise())
 	case errors.Is(err, errNoSASL):
 		return fmt.Errorf("%s: %w; use --sasl none", what, err)
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+	case errors.Is(err, io.EOF), errors.Is(err, platform.ErrConnReset), errors.Is(err, platform.ErrBrokenPipe):
 		hint := "it may require a login (--user)"
 		switch {
 		case t.url.Scheme == "amqp":

@@ -14,6 +14,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"sluice/internal/platform"
 	"sluice/router/control/files"
 )
 
@@ -82,7 +83,7 @@ func EditContexts(c *cli.Context, change func(*Contexts) error) error {
 	if err != nil {
 		return fmt.Errorf("contexts cannot be saved: %w", err)
 	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+	if err := platform.MkdirPrivate(filepath.Dir(path)); err != nil {
 		return err
 	}
 	unlock, err := files.Lock(filepath.Dir(path))

@@ -13,13 +13,33 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"sluice/internal/platform"
 	"sluice/router/control/auth"
 	"sluice/router/control/files"
 )
 
 // IsTerminal reports whether w is a terminal that shows colours.
-func IsTerminal(w io.Writer) bool {
-	return os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" && OnTerminal(w)
+func IsTerminal(w io.Writer) bool { return os.Getenv("NO_COLOR") == "" && TakesEscapes(w) }
+
+// TakesEscapes reports whether w is a terminal that interprets escape sequences. On Windows, it turns them on.
+func TakesEscapes(w io.Writer) bool {
+	return os.Getenv("TERM") != "dumb" && OnTerminal(w) && platform.EnableEscapes(w.(*os.File))
+}
+
+// Screen returns the size of the terminal that w is, in characters.
+func Screen(w io.Writer) (width, height int, is bool) {
+	f, ok := w.(*os.File)
+	if !ok || !platform.EnableEscapes(f) {
+		return 0, 0, false
+	}
+	width, height, err := term.GetSize(int(f.Fd()))
+	switch {
+	case err != nil:
+		return 0, 0, false
+	case width == 0 || height == 0: // a terminal that does not know
+		return 80, 24, true
+	}
+	return width, height, true
 }
 
 // OnTerminal reports whether w is a terminal.

@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode"
 
+	"sluice/internal/platform"
 	"sluice/router/control/files"
 	"sluice/router/control/measure"
 )
@@ -59,13 +60,13 @@ func Start(dir, router string) (*Reporter, error) {
 	return r, nil
 }
 
-// openPrivate creates and opens a directory. It fails if dir is a symbolic link or, on Unix, if other users may change it.
+// openPrivate creates and opens a directory. It fails if dir is a symbolic link, or if other users may change it.
 func openPrivate(dir string) (*os.Root, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := platform.MkdirPrivate(dir); err != nil {
 		return nil, err
 	}
 	root, err := os.OpenRoot(dir)
@@ -78,7 +79,7 @@ func openPrivate(dir string) (*os.Root, error) {
 	case err != nil:
 	case !os.SameFile(opened, named):
 		err = fmt.Errorf("%s is a symbolic link", dir)
-	case !private(opened):
+	case !owned(opened) || platform.Perm(dir, opened)&0o022 != 0:
 		err = fmt.Errorf("%s belongs to another user, or others may write to it", dir)
 	default:
 		return root, nil
@@ -106,7 +107,7 @@ func (r *Reporter) start() error {
 	if r.file, err = r.dir.OpenFile(r.name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
 		return err
 	}
-	if err := tryLock(r.file); err != nil {
+	if err := platform.Lock(r.file, platform.TryExclusive); err != nil {
 		return err
 	}
 	return debug.SetCrashOutput(r.file, debug.CrashOptions{})
@@ -143,7 +144,7 @@ func (r *Reporter) collect(name string) {
 		return
 	}
 	info, err := f.Stat()
-	ended := err == nil && tryLock(f) == nil
+	ended := err == nil && platform.Lock(f, platform.TryExclusive) == nil
 	if ended && info.Size() > maxReportSize && f.Truncate(maxReportSize) == nil {
 		_ = r.dir.Chtimes(name, time.Time{}, info.ModTime()) // keep the modification time, which is the time of the crash
 	}

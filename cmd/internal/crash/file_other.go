@@ -2,12 +2,7 @@
 
 package crash
 
-import (
-	"io/fs"
-	"os"
-)
+import "io/fs"
 
-// tryLock does nothing here. Windows keeps an open file from being deleted or renamed.
-func tryLock(*os.File) error { return nil }
-
-func private(fs.FileInfo) bool { return true }
+// owned accepts any owner. On Windows, an administrator may create the directory that a service then uses.
+func owned(fs.FileInfo) bool { return true }

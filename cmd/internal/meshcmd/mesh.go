@@ -2,6 +2,7 @@ package meshcmd
 
 import (
 	"fmt"
+	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"sluice/cmd/internal/command"
+	"sluice/internal/platform"
 	"sluice/router/control/enroll"
 	"sluice/router/control/files"
 )
@@ -90,6 +92,9 @@ func noteStart(c *cli.Context, dir enroll.Dir) {
 
 // quotePath quotes a path for a shell, if it needs that.
 func quotePath(path string) string {
+	if runtime.GOOS == "windows" {
+		return platform.QuoteWindows(path)
+	}
 	if plainValue.MatchString(path) {
 		return path
 	}

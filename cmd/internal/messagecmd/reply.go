@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"slices"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"sluice/cmd/internal/client"
 	"sluice/cmd/internal/command"
 	"sluice/cmd/internal/render"
+	"sluice/internal/platform"
 	"sluice/router/control/measure"
 )
 
@@ -238,13 +238,13 @@ func (r *replying) answer(ctx context.Context, request *goamqp.Message) (*goamqp
 // execute returns what the command makes of a request, without the last end of a line.
 func (r *replying) execute(ctx context.Context, request string) (string, error) {
 	var out, problems bytes.Buffer
-	c := exec.CommandContext(ctx, "sh", "-c", r.command)
+	c := platform.Shell(ctx, r.command)
 	c.Stdin, c.Stdout, c.Stderr = strings.NewReader(request), &out, &problems
 	if err := c.Run(); err != nil {
-		first, _, _ := strings.Cut(strings.TrimSpace(problems.String()), "\n")
-		return "", fmt.Errorf("the command for replies failed (%w) and printed: %s", err, first)
+		first := strings.SplitAfterN(strings.TrimSpace(problems.String()), "\n", 2)[0]
+		return "", fmt.Errorf("the command for replies failed (%w) and printed: %s", err, platform.TrimLineEnd(first))
 	}
-	return strings.TrimSuffix(out.String(), "\n"), nil
+	return platform.TrimLineEnd(out.String()), nil
 }
 
 // replyTimeout is how long a client may take to receive its reply.

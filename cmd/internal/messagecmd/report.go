@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -52,7 +51,7 @@ func newReporter(c *cli.Context, verb string) *reporter {
 		verb: verb, format: command.Output(c), quiet: c.Bool("quiet"),
 		stdout: &lineWriter{w: c.App.Writer}, stderr: c.App.ErrWriter, start: time.Now(),
 		escape: command.OnTerminal(c.App.Writer),
-		person: command.OnTerminal(c.App.ErrWriter) && os.Getenv("TERM") != "dumb",
+		person: command.TakesEscapes(c.App.ErrWriter),
 	}
 }
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"syscall"
 
+	"sluice/internal/platform"
 	"sluice/router/control/hosts"
 	"sluice/router/control/logging"
 )
@@ -45,7 +45,7 @@ func (b *builder) probeListener(e *entity, l *Listener) {
 	switch {
 	case err == nil:
 		n.Close()
-	case errors.Is(err, syscall.EADDRNOTAVAIL):
+	case errors.Is(err, platform.ErrAddrNotAvailable):
 		b.cannotStart(pos, fmt.Errorf("it has no address %s", quoted(l.Host)))
 	default:
 		var op *net.OpError

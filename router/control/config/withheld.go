@@ -1,8 +1,12 @@
 package config
 
-import "errors"
+import (
+	"errors"
 
-const withheldText = `managementFileAccess withholds the details; run "sluice check" on the router's machine, or send the router SIGHUP and read its log`
+	"sluice/internal/platform"
+)
+
+const withheldText = `managementFileAccess withholds the details; run "sluice check" on the router's machine, or ` + platform.ReloadRemedy + ` and read its log`
 
 var errWithheld = errors.New(withheldText)
 

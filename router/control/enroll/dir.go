@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/internal/platform"
 	"sluice/router/control/enroll/internal/testhook"
 	"sluice/router/control/files"
 	"sluice/router/control/internal/meshdir"
@@ -97,7 +98,7 @@ func (d Dir) checkVersion() error {
 
 // claim creates and locks d. Files in it must be from an earlier init or join, which is then resumed.
 func (d Dir) claim() (unlock func(), err error) {
-	if err := os.MkdirAll(string(d), 0o700); err != nil {
+	if err := platform.MkdirPrivate(string(d)); err != nil {
 		return nil, err
 	}
 	if unlock, err = files.Lock(string(d)); err != nil {

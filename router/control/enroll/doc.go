@@ -17,7 +17,7 @@
 //
 // # A site's directory
 //
-// Files are written atomically, with mode 0600. Management can neither read nor write them.
+// Files are written atomically, with mode 0600 or its equivalent on Windows. Management can neither read nor write them.
 //
 //	sluice.conf        the site's own configuration
 //	mesh.yaml          an example of a shared configuration, only at the first site

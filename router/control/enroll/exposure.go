@@ -1,5 +1,3 @@
-//go:build unix
-
 package enroll
 
 import (
@@ -8,9 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
+
+	"sluice/internal/platform"
 )
 
 // Warnings says what is wrong with the permissions of d, if it exists, with a remedy for each.
@@ -19,31 +20,37 @@ func (d Dir) Warnings() (warnings []string) {
 	if err != nil || !info.IsDir() {
 		return nil // the code that uses the directory reports this
 	}
-	const othersRead, othersWrite, accessWrite = 0o004, 0o002, 2
-	if err := syscall.Access(string(d), accessWrite); errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
+	const othersRead, othersWrite = 0o004, 0o002
+	dirRemedy, fileRemedy := "set its mode to 0700", "set the mode to 0600"
+	if runtime.GOOS == "windows" {
+		dirRemedy = `restrict access with icacls, as "sluice guide windows" shows`
+		fileRemedy = dirRemedy
+	}
+	if err := platform.Writable(string(d)); errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
 		warnings = append(warnings, fmt.Sprintf("%s is read-only for this user, so certificates cannot be renewed, and revocations and "+
 			"the mesh's configuration are forgotten at a restart; make it writable, or copy it to a persistent volume", d))
 	}
-	if info.Mode()&othersWrite != 0 {
-		warnings = append(warnings, fmt.Sprintf("every user of this machine can put files into %s; set its mode to 0700", d))
+	if platform.Perm(string(d), info)&othersWrite != 0 {
+		warnings = append(warnings, fmt.Sprintf("every user of this machine can put files into %s; %s", d, dirRemedy))
 	}
 	var readable, writable []string
 	entries, _ := os.ReadDir(string(d))
 	for _, e := range entries {
-		file, err := os.Stat(d.Path(e.Name())) // a mounted secret is a symbolic link
+		path := d.Path(e.Name())
+		file, err := os.Stat(path) // a mounted secret is a symbolic link
 		switch {
 		case err != nil || !file.Mode().IsRegular():
-		case file.Mode()&othersWrite != 0 && slices.Contains(siteFiles, e.Name()):
+		case platform.Perm(path, file)&othersWrite != 0 && slices.Contains(siteFiles, e.Name()):
 			writable = append(writable, e.Name())
-		case file.Mode()&othersRead != 0 && isSecret(e.Name()):
+		case platform.Perm(path, file)&othersRead != 0 && isSecret(e.Name()):
 			readable = append(readable, e.Name())
 		}
 	}
 	if writable != nil {
-		warnings = append(warnings, fmt.Sprintf("every user of this machine can change %s in %s; set the mode to 0600", strings.Join(writable, ", "), d))
+		warnings = append(warnings, fmt.Sprintf("every user of this machine can change %s in %s; %s", strings.Join(writable, ", "), d, fileRemedy))
 	}
 	if readable != nil {
-		warnings = append(warnings, fmt.Sprintf("%s in %s can be read by others; set the mode to 0600", strings.Join(readable, ", "), d))
+		warnings = append(warnings, fmt.Sprintf("%s in %s can be read by others; %s", strings.Join(readable, ", "), d, fileRemedy))
 	}
 	return warnings
 }

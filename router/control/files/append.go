@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"sluice/internal/platform"
 	"sluice/router/control/internal/meshdir"
 )
 
@@ -23,7 +24,7 @@ func Append(path string) (*os.File, error) {
 		return nil, err
 	}
 	// A terminal does not become that of the process.
-	f, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY|syscall.O_NONBLOCK|syscall.O_NOCTTY, 0o644)
+	f, err := platform.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY|syscall.O_NONBLOCK|syscall.O_NOCTTY, 0o644)
 	if errors.Is(err, syscall.ENXIO) {
 		return nil, &os.PathError{Op: "open", Path: path, Err: errors.New("no program reads this pipe")}
 	}
@@ -50,10 +51,10 @@ func Appendable(path string) error {
 	case errors.Is(err, fs.ErrNotExist) && link != "": // the file may be made elsewhere
 		return nil
 	case errors.Is(err, fs.ErrNotExist):
-		err = writable(filepath.Dir(path))
+		err = platform.Writable(filepath.Dir(path))
 	case err == nil:
 		if err = appendable(path, info); err == nil {
-			err = writable(path)
+			err = platform.Writable(path)
 		}
 	}
 	if errno := syscall.Errno(0); errors.As(err, &errno) {

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"sluice/internal/platform"
 	"sluice/router/control/internal/meshdir"
 )
 
@@ -32,7 +33,7 @@ func Read(path string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	// It may have become another file since.
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	f, err := platform.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, err
 	}

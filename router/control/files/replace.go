@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"sluice/internal/platform"
 )
 
 // Replace gives a file a new content, all at once: whoever reads it gets the old one or the
@@ -18,7 +20,7 @@ func Replace(path string, data []byte, mode fs.FileMode) (err error) {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	return install(path, data, mode, was, os.Rename)
+	return install(path, data, mode, was, true)
 }
 
 // Create makes a file atomically, and fails if it exists. When root creates it, it belongs to the
@@ -28,20 +30,12 @@ func Create(path string, data []byte, mode fs.FileMode) error {
 	if os.Geteuid() == 0 {
 		owner, _ = os.Stat(filepath.Dir(path)) // install reports a missing directory
 	}
-	return install(path, data, mode, owner, func(temp, path string) error {
-		if err := os.Link(temp, path); err != nil {
-			if _, missing := os.Lstat(path); errors.Is(missing, fs.ErrNotExist) { // a file system without hard links
-				return os.Rename(temp, path)
-			}
-			return err
-		}
-		return os.Remove(temp)
-	})
+	return install(path, data, mode, owner, false)
 }
 
 // install writes a temporary file with the owner of was, if not nil, and moves it to path.
-func install(path string, data []byte, mode fs.FileMode, was fs.FileInfo, move func(temp, path string) error) (err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
+func install(path string, data []byte, mode fs.FileMode, was fs.FileInfo, replace bool) (err error) {
+	f, err := platform.CreateTemp(path, mode, replace && was != nil)
 	if err != nil {
 		return err
 	}
@@ -75,11 +69,5 @@ func install(path string, data []byte, mode fs.FileMode, was fs.FileInfo, move f
 	if err := f.Close(); err != nil {
 		return err
 	}
-	if err := move(f.Name(), path); err != nil {
-		return err
-	}
-	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		_, _ = dir.Sync(), dir.Close() // not every system can sync a directory
-	}
-	return nil
+	return platform.Rename(f.Name(), path, replace)
 }

@@ -82,6 +82,9 @@ func stat(paths []string) snapshot {
 			s[name], _ = os.Stat(name)
 		}
 	}
+	for _, info := range s {
+		_ = os.SameFile(info, info) // Windows reads a file's identity at the first comparison, when it may have been replaced
+	}
 	return s
 }
 

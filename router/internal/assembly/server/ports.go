@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"sluice/internal/platform"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
 	"sluice/router/internal/assembly/store"
@@ -81,7 +82,7 @@ func (s *Server) openPorts(tx *store.Tx, steps []store.Step[config.Listener]) er
 			spare[l.socket()] = old[1:]
 		} else if err := l.open(); err == nil {
 			tx.OnAbort(l.close)
-		} else if errors.Is(err, syscall.EADDRINUSE) && slices.ContainsFunc(steps, func(o store.Step[config.Listener]) bool {
+		} else if errors.Is(err, platform.ErrAddrInUse) && slices.ContainsFunc(steps, func(o store.Step[config.Listener]) bool {
 			return o.Old != nil && o.Old.Live.(*listener).blocks(l)
 		}) {
 			overlapping = append(overlapping, step)
@@ -164,14 +165,14 @@ func listenError(tx *store.Tx, cfg *config.Listener, holder string, err error) e
 	}
 	why, hint := err.Error(), ""
 	switch number {
-	case syscall.EADDRINUSE:
+	case platform.ErrAddrInUse:
 		if hint = "; stop the process that uses the port"; holder != "" {
 			why, hint = fmt.Sprintf("the listener %q of this router already uses the port", holder), ""
 		}
-	case syscall.EADDRNOTAVAIL:
+	case platform.ErrAddrNotAvailable:
 		why = "this host does not have that address"
-	case syscall.EACCES:
-		hint = "; give the process CAP_NET_BIND_SERVICE, or use port 1024 or a higher one"
+	case platform.ErrAccess:
+		hint = "; " + platform.AccessRemedy
 	}
 	if tx.Startup && (cfg.Pos.Line == 0 || cfg.Pos.Embedded()) { // the listener is not from a file of the user
 		if hint += ", or "; hint == ", or " {

@@ -4,9 +4,5 @@ package files
 
 import "os"
 
-// Lock does nothing here.
-func Lock(string) (unlock func(), err error) { return func() {}, nil }
-
-func writable(string) error { return nil }
-
+// keepOwner does nothing here. On Windows, the new file already has the access control list of the old one.
 func keepOwner(*os.File, os.FileInfo) (owner, group bool, err error) { return true, true, nil }

@@ -1,5 +1,3 @@
-//go:build darwin || dragonfly || freebsd || linux || netbsd || openbsd
-
 package enroll
 
 import (
@@ -7,12 +5,14 @@ import (
 	"io/fs"
 	"os"
 	"syscall"
+
+	"sluice/internal/platform"
 )
 
 // lockShared takes a shared lock on a file. It returns the function that unlocks it, or nil if it has failed. The lock is
 // shared because two Members may overlap during a reload.
 func lockShared(path string) (unlock func()) {
-	f, err := tryLock(path, syscall.LOCK_SH)
+	f, err := tryLock(path, platform.TryShared)
 	if err != nil {
 		return nil
 	}
@@ -22,19 +22,19 @@ func lockShared(path string) (unlock func()) {
 // mayBeLocked reports whether a process may hold a lock on the file. It is false only if the file is certainly unlocked or
 // missing.
 func mayBeLocked(path string) bool {
-	f, err := tryLock(path, syscall.LOCK_EX)
+	f, err := tryLock(path, platform.TryExclusive)
 	if err == nil {
 		_ = f.Close()
 	}
 	return err != nil && !errors.Is(err, fs.ErrNotExist)
 }
 
-func tryLock(path string, how int) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+func tryLock(path string, mode platform.LockMode) (*os.File, error) {
+	f, err := platform.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(f.Fd()), how|syscall.LOCK_NB); err != nil {
+	if err := platform.Lock(f, mode); err != nil {
 		_ = f.Close()
 		return nil, err
 	}

@@ -24,7 +24,7 @@ import (
 	"sluice/router/control/schema"
 )
 
-func main() { os.Exit(sluice(os.Args, os.Stdout, os.Stderr)) }
+func main() { os.Exit(runcmd.Host(os.Args, sluice)) }
 
 // sluice runs a command line and returns the exit status.
 func sluice(args []string, stdout, stderr io.Writer) int {

@@ -3,20 +3,50 @@ package runcmd
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 )
 
-// A serviceManager is systemd, or another program that started this one and gave it a
-// socket for news, as sd_notify(3) describes. Without one, all that is said is lost.
-type serviceManager struct{ socket string }
+// A serviceManager is the program that has started the router. It is told the router's state, and asks it to stop or reload.
+type serviceManager interface {
+	// signals returns the requests: SIGHUP to reload, and any other signal to stop. The function ends their delivery.
+	signals() (requests <-chan os.Signal, stop func())
+	starting(why string) // the router is not ready yet
+	ready()
+	reloading()
+	reloaded(ok bool)
+	stopping(deadline time.Duration)
+}
 
-func newServiceManager() serviceManager { return serviceManager{os.Getenv("NOTIFY_SOCKET")} }
+// stopMargin is the time that the process gets to exit after the router's shutdown deadline.
+const stopMargin = 5 * time.Second
+
+// newServiceManager returns the manager of this process. A Windows service is recognized by its standard error, which
+// [Host] has supplied.
+func newServiceManager(stderr io.Writer) serviceManager {
+	if m, ok := stderr.(serviceManager); ok {
+		return m
+	}
+	return systemd{os.Getenv("NOTIFY_SOCKET")}
+}
+
+// systemd is systemd, or another program that started this one and gave it a
+// socket for news, as sd_notify(3) describes. Without one, all that is said is lost.
+type systemd struct{ socket string }
+
+func (systemd) signals() (<-chan os.Signal, func()) {
+	signals := make(chan os.Signal, 4)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
+	return signals, func() { signal.Stop(signals) }
+}
 
 // tell sends assignments such as READY=1.
-func (m serviceManager) tell(news ...string) {
+func (m systemd) tell(news ...string) {
 	if m.socket == "" {
 		return
 	}
@@ -31,10 +61,10 @@ func (m serviceManager) tell(news ...string) {
 // looking is how often a router that starts is asked whether it serves.
 const looking = 20 * time.Millisecond
 
-// started says what a router waits for, and in the end that it serves. It returns then,
+// reportStart says what a router waits for, and in the end that it serves. It returns then,
 // or when ctx is done.
-func (m serviceManager) started(ctx context.Context, readiness func() string) {
-	if m.socket == "" {
+func reportStart(ctx context.Context, m serviceManager, readiness func() string) {
+	if m == (systemd{}) {
 		return
 	}
 	ticker := time.NewTicker(looking)
@@ -42,11 +72,11 @@ func (m serviceManager) started(ctx context.Context, readiness func() string) {
 	for last := ""; ; {
 		why := readiness()
 		if why == "" {
-			m.tell("READY=1", "STATUS=Ready")
+			m.ready()
 			return
 		}
 		if why != last {
-			m.tell("STATUS=Not ready: " + why)
+			m.starting(why)
 			last = why
 		}
 		select {
@@ -57,10 +87,14 @@ func (m serviceManager) started(ctx context.Context, readiness func() string) {
 	}
 }
 
-// reloading says that a reload begins. The manager waits for reloaded.
-func (m serviceManager) reloading() { m.tell("RELOADING=1") }
+func (m systemd) starting(why string) { m.tell("STATUS=Not ready: " + why) }
 
-func (m serviceManager) reloaded(ok bool) {
+func (m systemd) ready() { m.tell("READY=1", "STATUS=Ready") }
+
+// reloading says that a reload begins. The manager waits for reloaded.
+func (m systemd) reloading() { m.tell("RELOADING=1") }
+
+func (m systemd) reloaded(ok bool) {
 	status := "STATUS=Ready"
 	if !ok {
 		status = "STATUS=Ready, but the last reload failed; the log says why"
@@ -69,7 +103,7 @@ func (m serviceManager) reloaded(ok bool) {
 }
 
 // stopping asks for as much time as the router may take.
-func (m serviceManager) stopping(deadline time.Duration) {
+func (m systemd) stopping(deadline time.Duration) {
 	m.tell("STOPPING=1", "STATUS=Shutting down; waiting for receivers to settle messages",
-		fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", (deadline+5*time.Second).Microseconds()))
+		fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", (deadline+stopMargin).Microseconds()))
 }

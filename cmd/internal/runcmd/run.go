@@ -3,7 +3,6 @@ package runcmd
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/signal"
 	"strings"
 	"syscall"
@@ -47,7 +46,8 @@ func Run(assemble Assembler) *cli.Command {
 			"are open, the router logs \"router ready\" and /readyz returns 200. With connectors to other\n" +
 			"routers, /readyz first waits up to ten seconds for the mesh.\n\n" +
 			"SIGTERM and SIGINT shut down gracefully; a second signal exits immediately. SIGHUP and\n" +
-			"\"sluice reload\" reload the configuration. Changed certificates are picked up automatically.\n\n" +
+			"\"sluice reload\" reload the configuration. Changed certificates are picked up automatically.\n" +
+			"On Windows, the router can run as a service; see \"sluice guide windows\".\n\n" +
 			"Examples:\n" +
 			"   sluice run\n" +
 			"   sluice run --listen 0.0.0.0:5672 --id gateway\n" +
@@ -117,15 +117,14 @@ func serve(c *cli.Context, assemble Assembler, cfg *config.Config, logs *logging
 	if err != nil {
 		return err
 	}
-	signals := make(chan os.Signal, 4)
-	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
-	defer signal.Stop(signals)
-	manager := newServiceManager()
+	manager := newServiceManager(c.App.ErrWriter)
+	signals, stopSignals := manager.signals()
+	defer stopSignals()
 	files.router, files.manager = router, manager
 	router.OnReloadRequest(files.reload)
 	done := make(chan error, 1)
 	go func() { done <- router.Run(ctx) }()
-	go manager.started(ctx, router.Readiness)
+	go reportStart(ctx, manager, router.Readiness)
 	var stopping time.Time // zero while the router runs
 	for {
 		select {

@@ -1,0 +1,29 @@
+package runcmd
+
+import (
+	"io"
+	"os"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/windows/svc"
+)
+
+// A system shutdown, which Wine cannot deliver, stops the router once. A second SIGTERM would abort the orderly stop.
+func TestServiceStopsOnceAtShutdown(t *testing.T) {
+	for _, commands := range [][]svc.Cmd{{svc.PreShutdown}, {svc.Shutdown}, {svc.PreShutdown, svc.Shutdown}, {svc.Stop, svc.PreShutdown}} {
+		requests, states := make(chan svc.ChangeRequest), make(chan svc.Status, 1)
+		s := newService(func(io.Writer) int {
+			for _, c := range commands {
+				requests <- svc.ChangeRequest{Cmd: c}
+			}
+			return 0
+		})
+		if _, code := s.Execute(nil, requests, states); code != 0 {
+			t.Errorf("%v: the exit code is %d", commands, code)
+		}
+		if n := len(s.requests); n != 1 || <-s.requests != os.Signal(syscall.SIGTERM) {
+			t.Errorf("%v: the router got %d signals, want one SIGTERM", commands, n)
+		}
+	}
+}

@@ -60,6 +60,9 @@ func (r *release) archive(p *program) error {
 	if err != nil {
 		return err
 	}
+	if p.system == "windows" { // which has no use for manual pages and the completion scripts
+		return r.zip(name+".zip", append(list, entry{p.path, name + "/sluice.exe", 0o755}))
+	}
 	for _, folder := range []string{"man", "completion"} {
 		found, err := below(filepath.Join(r.work, folder), path.Join(name, folder))
 		if err != nil {

@@ -1,5 +1,5 @@
-// Packages makes what people install: packages for Debian and Red Hat, archives for Linux and
-// macOS, container images, a list of what is in them (SBOM), and checksums.
+// Packages makes what people install: packages for Debian and Red Hat, archives for Linux,
+// macOS and Windows, container images, a list of what is in them (SBOM), and checksums.
 //
 //	make packages                                        everything, into dist
 //	go run . -targets linux/amd64 -only deb -out /tmp    one package

@@ -15,7 +15,7 @@ func main() {
 	flag.StringVar(&r.root, "root", "../..", "`folder` of the source code")
 	flag.StringVar(&r.out, "out", "../../dist", "`folder` for the packages; its old files are deleted")
 	flag.StringVar(&r.version, "version", "", "`version` of the packages (default: what deploy/version.sh prints)")
-	targets := flag.String("targets", "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64", "systems and processors")
+	targets := flag.String("targets", "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64,windows/amd64", "systems and processors")
 	only := flag.String("only", "archive,deb,rpm,image,chart,sbom", "what to make")
 	flag.Parse()
 	if err := r.make(strings.Split(*targets, ","), strings.Split(*only, ",")); err != nil {

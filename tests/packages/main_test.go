@@ -70,10 +70,15 @@ var scratch string
 // packages makes packages for this processor, of the source in root, and returns their folder.
 func packages(t testing.TB, root, version, only string) string {
 	t.Helper()
+	return packagesFor(t, "linux/"+runtime.GOARCH, root, version, only)
+}
+
+func packagesFor(t testing.TB, target, root, version, only string) string {
+	t.Helper()
 	path := harness.Program(t, "deploy/packages")
 	dir, err := os.MkdirTemp(scratch, version+"-")
 	must(t, err)
-	cmd := exec.Command(path, "-root", root, "-out", dir, "-version", version, "-only", only, "-targets", "linux/"+runtime.GOARCH)
+	cmd := exec.Command(path, "-root", root, "-out", dir, "-version", version, "-only", only, "-targets", target)
 	cmd.Env = append(os.Environ(), "SOURCE_DATE_EPOCH=1700000000")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -1,5 +1,5 @@
 // Package platforms tests the results of "make packages" on real systems: the .deb and the .rpm under systemd, the chart
-// under a kubelet, and the arm64 program under qemu-user. Run it with "make test-platforms".
+// under a kubelet, the arm64 program under qemu-user, and the Windows program under Wine. Run it with "make test-platforms".
 //
 // The chart runs on one emulated node of Kubernetes 1.34, with a real kubelet, containerd, kube-proxy and CoreDNS, and with
 // the restricted Pod Security Standard enforced. The tests cover an upgrade from the previous release, a rollout under

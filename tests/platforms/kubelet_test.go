@@ -36,7 +36,7 @@ func cluster(t *testing.T, script string) {
 
 // This test runs alone, because with less than a core the pods miss their liveness probes.
 func TestKubelet(t *testing.T) {
-	if !isolated(t, buildForGuest) {
+	if !isolated(t, buildForGuest, "kubelet", "kubectl", "etcd", "coredns", "helm") {
 		return
 	}
 	step(t, "boot", boot)

@@ -69,8 +69,8 @@ func step(t *testing.T, name string, f func(*testing.T)) {
 }
 
 // isolated reports whether this process has the test's namespaces. If not, it calls build, which may use the network,
-// and then runs the test in a process that has them.
-func isolated(t *testing.T, build func(*testing.T)) bool {
+// and then runs the test in a process that has them, with the given tools on its PATH.
+func isolated(t *testing.T, build func(*testing.T), tools ...string) bool {
 	t.Helper()
 	dir := filepath.Join(work, t.Name())
 	switch {
@@ -80,7 +80,7 @@ func isolated(t *testing.T, build func(*testing.T)) bool {
 		t.Fatal("the test needs root on an amd64 machine")
 	case os.Getpid() == 1:
 		path := filepath.Dir(harness.Path(t))
-		for _, tool := range []string{"kubelet", "kubectl", "etcd", "coredns", "helm"} {
+		for _, tool := range tools {
 			path += ":" + filepath.Dir(harness.Tool(t, tool))
 		}
 		must(t, os.Setenv("PATH", path+":/usr/sbin:/usr/bin:/sbin:/bin"))

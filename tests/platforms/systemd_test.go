@@ -24,7 +24,7 @@ connected() { logged "Connection Opened.*$1.test"; }
 
 func TestSystemd(t *testing.T) {
 	t.Parallel()
-	if !isolated(t, buildForGuest) {
+	if !isolated(t, buildForGuest, "coredns") {
 		return
 	}
 	step(t, "boot", func(t *testing.T) {

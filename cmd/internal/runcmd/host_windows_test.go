@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/windows/svc"
+
+	_ "sluice/tests/harness/home" // the tests must not see the user's contexts
 )
 
 // A system shutdown, which Wine cannot deliver, stops the router once. A second SIGTERM would abort the orderly stop.

@@ -44,6 +44,8 @@ func TestFlagsFirst(t *testing.T) {
 		"stat --watch 5 links":        "stat --watch=5 -- links",
 		"stat --watch links":          "stat --watch -- links",
 		"stat -l --watch=1s q":        "stat -l --watch=1s -- q",
+		"mesh -h":                     "mesh --help",
+		"receive q -no-body":          "receive -no-body -- q",
 		"help":                        "--help",
 		"help send":                   "send --help",
 	} {
@@ -60,6 +62,10 @@ func TestFormerCommandLines(t *testing.T) {
 	app := newApp(&bytes.Buffer{}, &bytes.Buffer{})
 	for in, want := range map[string]string{
 		"-c x.conf":                      "run -c x.conf",
+		"--config x.conf":                "run --config x.conf",
+		"run -b h":                       "run -b h",
+		"stat -l --filter":               "stat -l --filter",
+		"stat -b wss://h --ssl-key k":    "stat --url=wss://h --key=k",
 		"--config=x.conf":                "run --config=x.conf",
 		"stat -b h:1 -l":                 "stat --url=h:1 -l",
 		"stat -b=h -t 5 -r A":            "stat --url=h -t 5 -r A",

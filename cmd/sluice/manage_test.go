@@ -61,7 +61,23 @@ func typed(args ...string) (stdout, stderr string, status int) {
 func TestNamesThatAnAgentPassesOver(t *testing.T) {
 	a := &agenttest.Agent{NamesUnknown: true, Tables: map[string]*agenttest.Table{
 		"router.config.address": {Attributes: []string{"name", "identity", "prefix", "distribution"}, Rows: [][]any{{"one", "1", "orders", "balanced"}}},
+		"router":                {Attributes: []string{"name", "identity", "id"}, Rows: [][]any{{"A", "1", "A"}}},
+		"router.address":        {Attributes: []string{"key"}},
+		"connection":            {Attributes: []string{"identity"}},
+		"custom":                {Attributes: []string{"name", "identity", "colour"}},
+		"problem":               {Attributes: []string{"name"}},
 	}}
+	a.Fail = func(r *management.Request) error {
+		if code := map[string]int{"lost-router/old": 400, "lost-router/secret": 403}[r.Name]; code != 0 {
+			return &management.StatusError{Code: code}
+		}
+		if r.Operation == "REATTACH" && len(r.Body.([]any)) > 0 {
+			return &management.StatusError{Code: map[any]int{"old": 400, "secret": 403}[r.Body.([]any)[0]]}
+		}
+		return nil
+	}
+	const noReattach = `sluice: "agent" does not support reattach, so its links stay attached` + "\n" +
+		"sluice: no router can reattach links; reconnect the clients of the address instead\n"
 	url := agentAt(t, a)
 	for _, test := range []struct {
 		args           string
@@ -79,6 +95,27 @@ func TestNamesThatAnAgentPassesOver(t *testing.T) {
 		{"frobnicate", 1, "", "sluice: 501 Not Implemented: Operation 'FROBNICATE' not implemented for 'management'\n"},
 		{"get-lgo", 1, "", "sluice: 501 Not Implemented: Operation 'GET-LGO' not implemented for 'management'; did you mean get-log?\n"},
 		{"get-json-schema", 0, "{}\n", ""},
+		{"update --type address --name one", 1, "", "sluice: 501 Not Implemented: Operation 'UPDATE' not implemented for 'management'\n"},
+
+		// An attribute that the answer lacks is not reported as ignored if the router or the schema knows it.
+		{"create --type custom --name a colour --indent -1", 0, `{"name":"a"}` + "\n", ""},
+		{"create --type custom --name b weight=1 --indent -1", 0, `{"name":"b"}` + "\n", `sluice: the router ignored "weight", which is not an attribute of custom` + "\n"},
+		{"create --type address --name three waypoint=no --indent -1", 0, `{"name":"three"}` + "\n", ""},
+
+		// The router entity is read with a query, so the command compares the name and the identity itself.
+		{"read --type router --name A --indent -1", 0, `{"id":"A","identity":"1","name":"A"}` + "\n", ""},
+		{"read --type router --name B", 1, "", "sluice: 404 Not Found: no router has this name or identity; existing names: A\n"},
+		{"read --type router --identity 1 --indent -1", 0, `{"id":"A","identity":"1","name":"A"}` + "\n", ""},
+		{"read --type router --identity 2", 1, "", "sluice: 404 Not Found: no router has this name or identity; existing names: A\n"},
+		{"read --type address --identity 2", 1, "", "sluice: 404 Not Found: No entity with identity=2\n"},
+
+		{"close 7", 1, "", "sluice: the router has no connection 7; it has closed, or belongs to another router\n"},
+		{"forget B", 1, "", `sluice: no router reports that B is lost; "sluice stat problems" lists lost routers` + "\n"},
+		{"forget old", 1, "", `sluice: no router reports that old is lost; "sluice stat problems" lists lost routers` + "\n"},
+		{"forget secret", 1, "", "sluice: 403 Forbidden\n"},
+		{"reattach", 1, "", noReattach},
+		{"reattach old", 1, "", noReattach},
+		{"reattach secret", 1, "", `sluice: "agent": 403 Forbidden` + "\n"},
 	} {
 		stdout, stderr, status := typed(append([]string{"manage", "--url", url}, strings.Fields(test.args)...)...)
 		if stdout != test.stdout || stderr != test.stderr || status != test.status {

@@ -14,8 +14,8 @@ import (
 
 	"sluice/cmd/internal/command"
 	"sluice/cmd/internal/markdown"
+	"sluice/cmd/internal/platform"
 	"sluice/deploy"
-	"sluice/internal/platform"
 	"sluice/router/control/schema"
 )
 

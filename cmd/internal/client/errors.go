@@ -16,8 +16,8 @@ import (
 
 	"sluice/amqp/frames"
 	"sluice/amqp/sasl"
+	"sluice/cmd/internal/platform"
 	"sluice/cmd/internal/render"
-	"sluice/internal/platform"
 )
 
 // Error is a failure to connect. Its text is one line.

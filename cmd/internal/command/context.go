@@ -14,7 +14,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"sluice/internal/platform"
 	"sluice/router/control/files"
 )
 
@@ -83,7 +82,7 @@ func EditContexts(c *cli.Context, change func(*Contexts) error) error {
 	if err != nil {
 		return fmt.Errorf("contexts cannot be saved: %w", err)
 	}
-	if err := platform.MkdirPrivate(filepath.Dir(path)); err != nil {
+	if err := files.MkdirPrivate(filepath.Dir(path)); err != nil {
 		return err
 	}
 	unlock, err := files.Lock(filepath.Dir(path))

@@ -13,7 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
-	"sluice/internal/platform"
+	"sluice/cmd/internal/platform"
 	"sluice/router/control/auth"
 	"sluice/router/control/files"
 )

@@ -15,7 +15,6 @@ import (
 	"time"
 	"unicode"
 
-	"sluice/internal/platform"
 	"sluice/router/control/files"
 	"sluice/router/control/measure"
 )
@@ -66,7 +65,7 @@ func openPrivate(dir string) (*os.Root, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := platform.MkdirPrivate(dir); err != nil {
+	if err := files.MkdirPrivate(dir); err != nil {
 		return nil, err
 	}
 	root, err := os.OpenRoot(dir)
@@ -79,7 +78,7 @@ func openPrivate(dir string) (*os.Root, error) {
 	case err != nil:
 	case !os.SameFile(opened, named):
 		err = fmt.Errorf("%s is a symbolic link", dir)
-	case !owned(opened) || platform.Perm(dir, opened)&0o022 != 0:
+	case !owned(opened) || files.Perm(dir, opened)&0o022 != 0:
 		err = fmt.Errorf("%s belongs to another user, or others may write to it", dir)
 	default:
 		return root, nil
@@ -107,7 +106,7 @@ func (r *Reporter) start() error {
 	if r.file, err = r.dir.OpenFile(r.name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
 		return err
 	}
-	if err := platform.Lock(r.file, platform.TryExclusive); err != nil {
+	if err := files.TryLock(r.file); err != nil {
 		return err
 	}
 	return debug.SetCrashOutput(r.file, debug.CrashOptions{})
@@ -144,7 +143,7 @@ func (r *Reporter) collect(name string) {
 		return
 	}
 	info, err := f.Stat()
-	ended := err == nil && platform.Lock(f, platform.TryExclusive) == nil
+	ended := err == nil && files.TryLock(f) == nil
 	if ended && info.Size() > maxReportSize && f.Truncate(maxReportSize) == nil {
 		_ = r.dir.Chtimes(name, time.Time{}, info.ModTime()) // keep the modification time, which is the time of the crash
 	}

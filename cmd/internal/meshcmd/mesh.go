@@ -10,9 +10,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"sluice/cmd/internal/command"
-	"sluice/internal/platform"
 	"sluice/router/control/enroll"
 	"sluice/router/control/files"
+	"sluice/router/control/measure"
 )
 
 // Mesh returns the command "sluice mesh".
@@ -93,7 +93,7 @@ func noteStart(c *cli.Context, dir enroll.Dir) {
 // quotePath quotes a path for a shell, if it needs that.
 func quotePath(path string) string {
 	if runtime.GOOS == "windows" {
-		return platform.QuoteWindows(path)
+		return measure.Argument(path)
 	}
 	if plainValue.MatchString(path) {
 		return path

@@ -18,8 +18,8 @@ import (
 
 	"sluice/cmd/internal/client"
 	"sluice/cmd/internal/command"
+	"sluice/cmd/internal/platform"
 	"sluice/cmd/internal/render"
-	"sluice/internal/platform"
 	"sluice/router/control/measure"
 )
 

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"sluice/amqp/sasl"
-	"sluice/internal/platform"
 	"sluice/router/control/auth"
 	"sluice/router/control/config"
 	"sluice/router/control/files"
@@ -124,7 +123,7 @@ func (p *Plan) copy(from, name, what string) (string, error) {
 		to = filepath.Join(p.dir, name)
 	}
 	p.Read = append(p.Read, from)
-	p.Files = append(p.Files, File{to, what, data, platform.Perm(from, info)})
+	p.Files = append(p.Files, File{to, what, data, files.Perm(from, info)})
 	return to, nil
 }
 
@@ -253,7 +252,7 @@ func (p *Plan) Write() (err error) {
 		if err := os.MkdirAll(filepath.Dir(f.Path), 0o755); err != nil {
 			return err
 		}
-		file, err := platform.OpenFile(f.Path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, f.mode)
+		file, err := files.OpenFile(f.Path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, f.mode)
 		if err != nil {
 			return err
 		}

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"sluice/internal/platform"
 	"sluice/router/control/config"
 	"sluice/router/control/files"
 )
@@ -89,7 +88,7 @@ func New(file, dir string) (*Plan, error) {
 	p.text = append(text{{text: "# Made by \"sluice migrate\" from " + from + `. Comments that begin with "sluice:" tell what has changed.`}}, p.text...)
 	p.Text = p.text.String()
 	if dir != "" {
-		p.Files = append(p.Files, File{filepath.Join(dir, ConfigName), "the configuration", []byte(p.Text), platform.Perm(file, info)})
+		p.Files = append(p.Files, File{filepath.Join(dir, ConfigName), "the configuration", []byte(p.Text), files.Perm(file, info)})
 	}
 	return p, nil
 }

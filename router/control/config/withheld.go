@@ -3,7 +3,7 @@ package config
 import (
 	"errors"
 
-	"sluice/internal/platform"
+	"sluice/router/internal/base/platform"
 )
 
 const withheldText = `managementFileAccess withholds the details; run "sluice check" on the router's machine, or ` + platform.ReloadRemedy + ` and read its log`

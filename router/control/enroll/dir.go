@@ -18,11 +18,11 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/internal/platform"
 	"sluice/router/control/enroll/internal/testhook"
 	"sluice/router/control/files"
 	"sluice/router/control/internal/meshdir"
 	"sluice/router/control/tlsprofile"
+	"sluice/router/internal/base/platform"
 )
 
 // A Dir is the directory that holds a site's files. Writers lock it.

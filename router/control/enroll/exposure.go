@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"sluice/internal/platform"
+	"sluice/router/internal/base/platform"
 )
 
 // Warnings says what is wrong with the permissions of d, if it exists, with a remedy for each.

@@ -1,6 +1,10 @@
 package files
 
-import "sluice/internal/platform"
+import (
+	"os"
+
+	"sluice/router/internal/base/platform"
+)
 
 // Lock waits for an exclusive lock on a directory or file. The end of the process unlocks it, too. On Windows, the lock of a
 // directory leaves an empty file ".lock" in it. On a system without file locks, Lock fails.
@@ -15,3 +19,6 @@ func Lock(dir string) (unlock func(), err error) {
 	}
 	return func() { _ = f.Close() }, nil
 }
+
+// TryLock takes an exclusive lock on f until f is closed, and fails at once if the file is locked.
+func TryLock(f *os.File) error { return platform.Lock(f, platform.TryExclusive) }

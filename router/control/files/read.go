@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"sluice/internal/platform"
 	"sluice/router/control/internal/meshdir"
+	"sluice/router/internal/base/platform"
 )
 
 // Sizes of the longest files that are read, in bytes.

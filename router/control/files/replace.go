@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"sluice/internal/platform"
+	"sluice/router/internal/base/platform"
 )
 
 // Replace gives a file a new content, all at once: whoever reads it gets the old one or the

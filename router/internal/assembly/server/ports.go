@@ -9,10 +9,10 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"sluice/internal/platform"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
 	"sluice/router/internal/assembly/store"
+	"sluice/router/internal/base/platform"
 	"sluice/router/listen"
 )
 

@@ -11,25 +11,18 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// The error numbers of sockets. The constants of package syscall, such as ECONNREFUSED, never occur on Windows.
+// The error numbers with which a connection to a server fails.
 const (
-	ErrAccess           = windows.WSAEACCES
-	ErrAddrInUse        = windows.WSAEADDRINUSE
-	ErrAddrNotAvailable = windows.WSAEADDRNOTAVAIL
-	ErrBrokenPipe       = windows.WSAECONNABORTED
-	ErrConnRefused      = windows.WSAECONNREFUSED
-	ErrConnReset        = windows.WSAECONNRESET
-	ErrHostUnreachable  = windows.WSAEHOSTUNREACH
+	ErrBrokenPipe  = windows.WSAECONNABORTED
+	ErrConnRefused = windows.WSAECONNREFUSED
+	ErrConnReset   = windows.WSAECONNRESET
 )
 
-// Remedies for error messages.
-const (
-	AccessRemedy = "Windows or another program has reserved the port, so use another one" // for ErrAccess from a listener
-	ReloadRemedy = `run "sc.exe control sluice paramchange" there`                        // reloads without a connection
-)
-
-// Shell returns a command that runs a line in cmd.exe.
+// Shell returns a command that runs a line in sh, if that is on the PATH as it is in Git Bash, and otherwise in cmd.exe.
 func Shell(ctx context.Context, line string) *exec.Cmd {
+	if sh, err := exec.LookPath("sh"); err == nil {
+		return exec.CommandContext(ctx, sh, "-c", line)
+	}
 	cmd := exec.CommandContext(ctx, cmp.Or(os.Getenv("ComSpec"), "cmd.exe"))
 	// cmd.exe does not understand the \" with which package exec escapes quotes. With /s, it removes only the outer pair.
 	cmd.SysProcAttr = &syscall.SysProcAttr{CmdLine: `"` + cmd.Path + `" /d /s /c "` + line + `"`}

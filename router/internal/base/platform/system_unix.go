@@ -2,20 +2,13 @@
 
 package platform
 
-import (
-	"context"
-	"os"
-	"os/exec"
-	"strings"
-	"syscall"
-)
+import "syscall"
 
 // The error numbers of sockets.
 const (
 	ErrAccess           = syscall.EACCES
 	ErrAddrInUse        = syscall.EADDRINUSE
 	ErrAddrNotAvailable = syscall.EADDRNOTAVAIL
-	ErrBrokenPipe       = syscall.EPIPE
 	ErrConnRefused      = syscall.ECONNREFUSED
 	ErrConnReset        = syscall.ECONNRESET
 	ErrHostUnreachable  = syscall.EHOSTUNREACH
@@ -26,14 +19,3 @@ const (
 	AccessRemedy = "give the process CAP_NET_BIND_SERVICE, or use port 1024 or a higher one" // for ErrAccess from a listener
 	ReloadRemedy = "send the router SIGHUP"                                                  // reloads without a connection
 )
-
-// Shell returns a command that runs a line in the system's shell.
-func Shell(ctx context.Context, line string) *exec.Cmd {
-	return exec.CommandContext(ctx, "sh", "-c", line)
-}
-
-// EnableEscapes reports whether the terminal f understands ANSI escape sequences, which on Unix it always does.
-func EnableEscapes(*os.File) bool { return true }
-
-// TrimLineEnd removes one line ending from the end of a program's output.
-func TrimLineEnd(output string) string { return strings.TrimSuffix(output, "\n") }

@@ -8,8 +8,8 @@ import (
 )
 
 // hooks returns the hooks for a new address, with the shard locked. The address shares them with the previous address of the
-// shard if they are the same, which they are unless a hook of the table has been set in between, or only one of the two
-// addresses is mobile.
+// shard if they are the same, which they are unless a hook of the table has been set in between. At an edge router, they
+// also differ between mobile and other addresses.
 func (t *Table) hooks(s *shard, name address.Address) *forward.Hooks {
 	h := forward.Hooks{
 		Receivers: t.Receivers, Senders: t.Senders, Beyond: t.beyond(name), Exchange: t.Exchange, Stalled: t.Stalled, Active: &s.active,

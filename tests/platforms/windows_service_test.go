@@ -94,10 +94,9 @@ func (p *pc) testService(t *testing.T) {
 	})
 	t.Run("crash file is locked", p.testCrashLock)
 	t.Run("log rotation", func(t *testing.T) {
-		for i, reload := range [][]string{{sluiceExe, "reload"}, {built("winprobe.exe"), "paramchange"}} {
-			rotated := fmt.Sprint("sluice.log.", i)
-			p.batch(t, "ren "+shopLog+" "+rotated)
-			if read(filepath.Join(filepath.Dir(logPath), rotated)) == "" {
+		for _, reload := range [][]string{{sluiceExe, "reload"}, {built("winprobe.exe"), "paramchange"}} {
+			p.batch(t, fromGuide(t, `move /y \S+ \S+\.1`))
+			if _, err := os.Stat(logPath); err == nil || read(logPath+".1") == "" {
 				t.Fatal("the log was not renamed")
 			}
 			p.run(t, reload...)
@@ -127,7 +126,7 @@ func (p *pc) testService(t *testing.T) {
 // Unix permissions, but it can trace the requests to its server.
 func (p *pc) testJoin(t *testing.T) {
 	p.shutDown(t)
-	must(t, os.WriteFile("join.bat", []byte(fromGuide(t, `set PATH=.*\nsluice mesh join .*\n`)), 0o600))
+	must(t, os.WriteFile("join.bat", []byte(fromGuide(t, `set PATH=.*\n`)+fromGuide(t, `sluice mesh join file:.*\n`)), 0o600))
 	host(t, `WINEDEBUG=-all,+server wine cmd /c join.bat </dev/null >join.log 2>&1; wineserver -w`)
 	p.boot(t)
 
@@ -143,6 +142,9 @@ func (p *pc) testJoin(t *testing.T) {
 		if created[name] {
 			continue // a replacement, which has the list that Wine makes up for the old file
 		}
+		if name == "sluice/site/.lock" {
+			continue // it inherits the list of its folder
+		}
 		created[name] = true
 		var got []string
 		for _, entry := range regexp.MustCompile(`sid=([-S\d]+)`).FindAllStringSubmatch(m[0], -1) {
@@ -152,7 +154,7 @@ func (p *pc) testJoin(t *testing.T) {
 			t.Errorf("%s is not created private: %s", name, m[0])
 		}
 	}
-	for _, name := range []string{"sluice", "sluice/site", "sluice/site/.lock", "sluice/site/site.key", "sluice/site/site.pem", "sluice/site/sluice.conf"} {
+	for _, name := range []string{"sluice", "sluice/site", "sluice/site/site.key", "sluice/site/site.pem", "sluice/site/sluice.conf"} {
 		if !created[name] {
 			t.Errorf("the trace in join.log does not show the creation of %s, only of %v", name, created)
 		}

@@ -59,7 +59,8 @@ func Start(dir, router string) (*Reporter, error) {
 	return r, nil
 }
 
-// openPrivate creates and opens a directory. It fails if dir is a symbolic link, or if other users may change it.
+// openPrivate creates and opens a directory. It fails if dir is a symbolic link, or if other users may change it. On Windows,
+// that means all users: the owner and the rights of single accounts are not checked.
 func openPrivate(dir string) (*os.Root, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {

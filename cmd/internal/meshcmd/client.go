@@ -15,6 +15,7 @@ import (
 	"sluice/cmd/internal/command"
 	"sluice/router/control/enroll"
 	"sluice/router/control/files"
+	"sluice/router/control/measure"
 )
 
 func meshRenewCommand() *cli.Command {
@@ -107,7 +108,7 @@ func joinClient(c *cli.Context, dir enroll.Dir, token enroll.Token) error {
 	}
 	command.Notef(c, "Joined as the client %s. Its files are in %s:\n  PEM:      %s, %s, %s\n  PKCS #12: %s, %s (password %s)",
 		s.Name, dir, enroll.ClientCertFile, enroll.ClientKeyFile, enroll.CAFile, enroll.KeyStoreFile, enroll.TrustStoreFile, enroll.StorePassword)
-	command.Notef(c, "The certificate expires %s. Run this daily: sluice mesh renew --dir %s", s.Expires.UTC().Format(time.RFC3339), quotePath(string(dir)))
+	command.Notef(c, "The certificate expires %s. Run this daily: sluice mesh renew --dir %s", s.Expires.UTC().Format(time.RFC3339), measure.Argument(string(dir)))
 	if s.Host == "" {
 		command.Notef(c, "warning: no context is saved, because no site has a listener for clients; repeat this command when one has")
 		return nil

@@ -2,7 +2,6 @@ package meshcmd
 
 import (
 	"fmt"
-	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -87,18 +86,7 @@ func checkClock(now time.Time) error {
 }
 
 func noteStart(c *cli.Context, dir enroll.Dir) {
-	command.Notef(c, "Start its router with: sluice run -c %s", quotePath(dir.Path(enroll.ConfigFile)))
-}
-
-// quotePath quotes a path for a shell, if it needs that.
-func quotePath(path string) string {
-	if runtime.GOOS == "windows" {
-		return measure.Argument(path)
-	}
-	if plainValue.MatchString(path) {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+	command.Notef(c, "Start its router with: sluice run -c %s", measure.Argument(dir.Path(enroll.ConfigFile)))
 }
 
 func daysOrDuration(c *cli.Context, flag string) (time.Duration, error) {

@@ -369,7 +369,7 @@ func TestServeStage_ShortBody(t *testing.T) {
 	m := memberOf(listOf(), nil)
 	for _, body := range [][]byte{nil, {1}, {3, 0, 0}} {
 		_, err := m.serveStage(t.Context(), overlay.Request{Body: body})
-		wantError(t, fmt.Sprint(body), err, "it is not signed by the mesh's CA")
+		wantError(t, fmt.Sprintf("%x", body), err, "it is not signed by the mesh's CA")
 	}
 }
 

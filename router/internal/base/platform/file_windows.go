@@ -12,8 +12,26 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// renameTimeout is how long Rename retries while another process, such as a command or a virus scanner, has a file open.
-const renameTimeout = 3 * time.Second
+const (
+	// renameTimeout is how long Rename retries while another process, such as a command or a virus scanner, has a file open.
+	renameTimeout = 3 * time.Second
+	// openTimeout is how long OpenFile retries, because Windows may deny access to a file while it is being replaced.
+	openTimeout = 200 * time.Millisecond
+)
+
+// isBusy reports whether err may mean that another process is using the file.
+func isBusy(err error) bool {
+	return errors.Is(err, windows.ERROR_ACCESS_DENIED) || errors.Is(err, windows.ERROR_SHARING_VIOLATION)
+}
+
+// retryWhileBusy repeats an operation until its result is not a busy file, or the timeout has passed.
+func retryWhileBusy(timeout time.Duration, operation func() error) error {
+	for start := time.Now(); ; time.Sleep(10 * time.Millisecond) {
+		if err := operation(); !isBusy(err) || time.Since(start) > timeout {
+			return err
+		}
+	}
+}
 
 // OpenFile is like [os.OpenFile], but other processes may rename or delete the open file, and a new file with a private mode
 // is private. It does not support O_TRUNC.
@@ -50,7 +68,11 @@ func open(path string, flag int, security *windows.SECURITY_DESCRIPTOR) (*os.Fil
 		disposition = windows.OPEN_ALWAYS
 	}
 	const share = windows.FILE_SHARE_READ | windows.FILE_SHARE_WRITE | windows.FILE_SHARE_DELETE
-	handle, err := windows.CreateFile(name, access, share, securityAttributes(security), disposition, attributes, 0)
+	var handle windows.Handle
+	err = retryWhileBusy(openTimeout, func() (err error) {
+		handle, err = windows.CreateFile(name, access, share, securityAttributes(security), disposition, attributes, 0)
+		return err
+	})
 	if err != nil {
 		return nil, &os.PathError{Op: "open", Path: path, Err: err}
 	}
@@ -113,16 +135,13 @@ func Rename(temp, path string, replace bool) error {
 	if replace {
 		flags |= windows.MOVEFILE_REPLACE_EXISTING
 	}
-	for start := time.Now(); ; time.Sleep(10 * time.Millisecond) {
-		switch err := windows.MoveFileEx(from, to, flags); {
-		case err == nil:
-			return nil
-		case err != windows.ERROR_ACCESS_DENIED && err != windows.ERROR_SHARING_VIOLATION:
-			return &os.LinkError{Op: "rename", Old: temp, New: path, Err: err}
-		case time.Since(start) > renameTimeout:
-			return fmt.Errorf("cannot write %s (%w); close the program that has it open, or check its permissions", path, err)
-		}
+	switch err := retryWhileBusy(renameTimeout, func() error { return windows.MoveFileEx(from, to, flags) }); {
+	case isBusy(err):
+		return fmt.Errorf("cannot write %s (%w); close the program that has it open, or check its permissions", path, err)
+	case err != nil:
+		return &os.LinkError{Op: "rename", Old: temp, New: path, Err: err}
 	}
+	return nil
 }
 
 // Writable returns nil, because Windows cannot tell without an attempt. The attempt reports the error.

@@ -20,10 +20,11 @@ func lock(f *os.File, mode LockMode) error {
 }
 
 // OpenForLock opens a file or directory for [Lock]. Windows cannot lock a directory, so an empty file ".lock" in it stands
-// for the directory. That file is never removed, because two processes could then lock different files.
+// for the directory. That file is never removed, because two processes could then lock different files. It
+// inherits the permissions of the directory, so every account that may work there can take the lock.
 func OpenForLock(path string) (*os.File, error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return OpenFile(filepath.Join(path, ".lock"), os.O_RDONLY|os.O_CREATE, 0o600)
+		return OpenFile(filepath.Join(path, ".lock"), os.O_RDONLY|os.O_CREATE, 0o666)
 	}
 	return OpenFile(path, os.O_RDONLY, 0)
 }

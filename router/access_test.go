@@ -31,9 +31,10 @@ func greet(t *testing.T, r *Router) string {
 	c := dial(t, r)
 	header := frames.ProtocolHeader(frames.ProtoSASL)
 	c.Write(header[:])
-	c.CloseWrite()
-	answer, _ := io.ReadAll(c)
-	return string(answer)
+	answer, _ := io.ReadAll(io.LimitReader(c, int64(len(header))))
+	c.CloseWrite() // only now, because the router need not answer a peer that has left
+	rest, _ := io.ReadAll(c)
+	return string(answer) + string(rest)
 }
 
 // requireEncryption: whoever comes in clear text is not spoken to.

@@ -111,7 +111,7 @@ func TestAutoLink_Messages(t *testing.T) {
 		}})
 		p := broker(r)
 		answer(p)
-		if l := r.AutoLinks(); l[0].Oper != "active" || l[0].Link == 0 || l[1].Link == 0 {
+		if l := r.AutoLinks(); l[0].Oper != "active" || l[0].Link == 0 || l[1].Link == 0 || l[0].Link == l[1].Link {
 			t.Errorf("%+v", l)
 		}
 		p.WantIdle("nobody receives")

@@ -1,10 +1,12 @@
 package auth
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"io"
 	"net"
+	"strings"
 	"testing"
 
 	"sluice/amqp/frames"
@@ -35,5 +37,20 @@ func TestService_Wrong(t *testing.T) {
 	}
 	if !errors.Is(NewService("corporate").late(), sasl.ErrBusy) {
 		t.Error("a client may not try again when the service was late")
+	}
+}
+
+// An outcome that cannot be decoded has the code 0, which would mean that the login has succeeded.
+func TestService_MalformedAnswer(t *testing.T) {
+	for name, body := range map[string]string{
+		"challenge that is a number": "\x00\x53\x42\xc0\x02\x01\x43",
+		"outcome that is text":       "\x00\x53\x44\xc0\x04\x01\xa1\x01x",
+		"outcome without a code":     "\x00\x53\x44\x45",
+	} {
+		frame := string([]byte{0, 0, 0, byte(frames.HeaderSize + len(body)), 2, 1, 0, 0}) + body
+		service := &talk{with: NewService("corporate"), in: bufio.NewReader(strings.NewReader(frame))}
+		if _, _, err := service.answer(); err == nil || !strings.Contains(err.Error(), "broke the AMQP protocol") {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }

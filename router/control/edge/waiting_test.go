@@ -73,3 +73,18 @@ func TestProxiesWaitForRoom(t *testing.T) {
 		t.Error("the engine still probes")
 	}
 }
+
+func TestProxyThatIsUnwantedWhenRefusedDoesNotWait(t *testing.T) {
+	now, proxy := time.Unix(1000, 0), uplink.Proxy{Key: "M0q"}
+	e := NewEngine(now)
+	e.Step(now, Up{1})
+	e.Step(now, Local{Proxy: proxy, Has: true})
+	e.Ready()
+	e.Step(now, Local{Proxy: proxy})
+	e.Ready()
+	e.Step(now, noRoom{Lost{1, proxy}})
+	e.Ready()
+	if e.waiting.count != 0 || len(e.addresses) != 0 {
+		t.Errorf("%d proxies wait, and the engine knows %d addresses", e.waiting.count, len(e.addresses))
+	}
+}

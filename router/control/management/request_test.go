@@ -147,3 +147,10 @@ func FuzzRequest(f *testing.F) {
 		fk.listeners, fk.connectors = fk.listeners[:min(len(fk.listeners), 2)], fk.connectors[:min(len(fk.connectors), 1)]
 	})
 }
+
+func TestPropertyNamesMatchExactly(t *testing.T) {
+	r := &request{properties: m("names", "longer", "nam", "shorter", "Name", "capital", "name", "exact")}
+	if got := r.property("name"); got != "exact" {
+		t.Errorf("got the %v property", got)
+	}
+}

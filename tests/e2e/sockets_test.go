@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"sluice/amqp/amqptest"
 	"sluice/amqp/frames"
 	"sluice/buffers"
+	"sluice/tests/harness"
 	"sluice/tests/harness/slow"
 	wire "sluice/tests/raw"
 )
@@ -136,8 +136,8 @@ func TestSockets_FanInToSlowReader(t *testing.T) {
 
 //ci:cores
 func TestSockets_IdleConnectionsHoldNoBuffer(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("needs Linux: elsewhere, reads block with a buffer")
+	if harness.Portable {
+		t.Skip("on the portable I/O path, reads block with a buffer")
 	}
 	eachStack(t, func(t *testing.T, s stack) {
 		const n = 20
@@ -146,7 +146,9 @@ func TestSockets_IdleConnectionsHoldNoBuffer(t *testing.T) {
 			c, _ := s.open()
 			c.MustSession()
 		}
-		for ctx := patience(t); buffers.Outstanding()-before >= n/2; time.Sleep(time.Millisecond) {
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second) // before the sockets' deadline frees the buffers anyway
+		defer cancel()
+		for ; buffers.Outstanding()-before >= n/2; time.Sleep(time.Millisecond) {
 			s.check(ctx.Err())
 		}
 	})

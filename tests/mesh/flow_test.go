@@ -256,7 +256,8 @@ func (q *stuckTraffic) waitStuck(t *testing.T) {
 	t.Helper()
 	waitStill(t, q.mesh, &q.taken, "A", "B")
 	for _, out := range q.credits {
-		if c := out.Credit(); c != 0 {
+		// On the portable path, a sender may be stopped by its session window while it still has credit.
+		if c := out.Credit(); c != 0 && !harness.Portable {
 			t.Errorf("a sender to the stopped receiver has credit for %d", c)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/cmd/internal/command/commandtest"
 	"sluice/cmd/internal/management"
 )
 
@@ -66,7 +67,7 @@ func TestManageOptions(t *testing.T) {
 		{"delete type=listener name=a identity=1", valid},
 		{"delete type=listener name=a port=1", `2: delete takes no attributes; remove "port"`},
 	} {
-		if got := exitOf(manageAction(parse(t, Manage(), "--sasl unknown "+c.line))); got != c.want {
+		if got := commandtest.ExitOf(manageAction(commandtest.Parse(t, Manage(), "--sasl unknown "+c.line))); got != c.want {
 			t.Errorf("manage %s:\n got %s\nwant %s", c.line, got, c.want)
 		}
 	}

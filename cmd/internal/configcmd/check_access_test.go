@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/cmd/internal/command/commandtest"
 	"sluice/router/control/config"
 	"sluice/router/control/policy"
 )
@@ -44,8 +45,8 @@ listener:
 		"--listener both":                  "local true, groups []",
 		"--listener apps --groups a,b":     `local true, groups ["a" "b"]`,
 	} {
-		callers, err := explainedCallers(parse(t, Check(), "--explain-access alice "+line), cfg, rules)
-		got := exitOf(err)
+		callers, err := explainedCallers(commandtest.Parse(t, Check(), "--explain-access alice "+line), cfg, rules)
+		got := commandtest.ExitOf(err)
 		if err == nil {
 			got = fmt.Sprintf("local %v, groups %q", callers[0].Local, callers[0].Groups)
 		}
@@ -105,7 +106,7 @@ func TestExplainAccess(t *testing.T) {
 	} {
 		cfg, rules := load(t, c.config)
 		var out strings.Builder
-		err := explainAccess(parse(t, Check(), "--listener 5672 --explain-access "+c.line), &out, cfg, rules)
+		err := explainAccess(commandtest.Parse(t, Check(), "--listener 5672 --explain-access "+c.line), &out, cfg, rules)
 		var lines []string
 		for line := range strings.Lines(out.String()) {
 			lines = append(lines, strings.Join(strings.Fields(line), " "))

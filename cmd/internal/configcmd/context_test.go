@@ -3,6 +3,7 @@ package configcmd
 import (
 	"testing"
 
+	"sluice/cmd/internal/command/commandtest"
 	"sluice/tests/harness/home"
 )
 
@@ -18,7 +19,7 @@ func TestContextArguments(t *testing.T) {
 		{"--url amqp://h add -a", `2: a context cannot have the name "-a"; use another one`},
 		{"--url amqp://h:port add a", `2: "amqp://h:port" is not a URL (invalid port ":port" after host); use amqp://HOST[:PORT] or amqps://HOST[:PORT]`},
 	} {
-		if got := exitOf(contextAction(parse(t, Context(), c.line))); got != c.want {
+		if got := commandtest.ExitOf(contextAction(commandtest.Parse(t, Context(), c.line))); got != c.want {
 			t.Errorf("context %s:\n got %s\nwant %s", c.line, got, c.want)
 		}
 	}

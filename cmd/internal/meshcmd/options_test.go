@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"sluice/cmd/internal/command/commandtest"
 	"sluice/router/control/enroll"
 )
 
@@ -21,7 +22,7 @@ func TestNumberOfArguments(t *testing.T) {
 	} {
 		cmd := meshSubcommand(&cli.Command{Name: "show", ArgsUsage: c.usage}, func(*cli.Context, enroll.Dir, string) error { return nil })
 		action := cmd.Action
-		if got := exitOf(action(parse(t, cmd, c.line))); got != c.want {
+		if got := commandtest.ExitOf(action(commandtest.Parse(t, cmd, c.line))); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}
@@ -33,7 +34,7 @@ func TestInitOptions(t *testing.T) {
 		"--listen 5672":         `2: --listen "5672" is not valid; use HOST:PORT, or :PORT for all interfaces`,
 		"--client-listen :5671": "2: --client-listen needs --client-hosts",
 	} {
-		if got := exitOf(meshInit(parse(t, meshInitCommand(), "--address a.example "+line), enroll.Dir(t.TempDir()), "a")); got != want {
+		if got := commandtest.ExitOf(meshInit(commandtest.Parse(t, meshInitCommand(), "--address a.example "+line), enroll.Dir(t.TempDir()), "a")); got != want {
 			t.Errorf("init %s:\n got %s\nwant %s", line, got, want)
 		}
 	}
@@ -46,7 +47,7 @@ func TestMeshListenAddress(t *testing.T) {
 		"--address wss://a.example:7000/mesh":          ":55671",
 		"--address a.example:7000 --mesh-listen :7001": ":7001",
 	} {
-		if s, err := newSiteConfig(parse(t, meshInitCommand(), line), enroll.Dir(t.TempDir())); err != nil || s.Mesh != want {
+		if s, err := newSiteConfig(commandtest.Parse(t, meshInitCommand(), line), enroll.Dir(t.TempDir())); err != nil || s.Mesh != want {
 			t.Errorf("init %s: listens on %q, %v; want %q", line, s.Mesh, err, want)
 		}
 	}
@@ -83,8 +84,8 @@ func TestInviteOptions(t *testing.T) {
 		"--expires -1h":                           `2: --expires "-1h" is not valid; use a duration such as 15m, 12h or 30d`,
 		"--expires 65536d":                        `2: --expires "65536d" is not valid; use a duration such as 15m, 12h or 30d`,
 	} {
-		if _, err := newInvitation(parse(t, meshInviteCommand(), line), "a"); exitOf(err) != want {
-			t.Errorf("invite %s:\n got %s\nwant %s", line, exitOf(err), want)
+		if _, err := newInvitation(commandtest.Parse(t, meshInviteCommand(), line), "a"); commandtest.ExitOf(err) != want {
+			t.Errorf("invite %s:\n got %s\nwant %s", line, commandtest.ExitOf(err), want)
 		}
 	}
 }
@@ -99,8 +100,8 @@ func TestUpdateOptions(t *testing.T) {
 		"--users no":          "ok",
 		"--users true":        `2: --users "true" is not valid; use yes or no`,
 	} {
-		if _, err := newUpdate(parse(t, meshUpdateCommand(), line)); exitOf(err) != want {
-			t.Errorf("update %s:\n got %s\nwant %s", line, exitOf(err), want)
+		if _, err := newUpdate(commandtest.Parse(t, meshUpdateCommand(), line)); commandtest.ExitOf(err) != want {
+			t.Errorf("update %s:\n got %s\nwant %s", line, commandtest.ExitOf(err), want)
 		}
 	}
 }
@@ -117,8 +118,8 @@ func TestProxyOption(t *testing.T) {
 		"http://proxy.example:3128/#a":   invalid,
 		"http://proxy.example:3128/?a=b": invalid,
 	} {
-		proxy, err := proxyFlag(parse(t, meshJoinCommand(), "--proxy "+value))
-		got := exitOf(err)
+		proxy, err := proxyFlag(commandtest.Parse(t, meshJoinCommand(), "--proxy "+value))
+		got := commandtest.ExitOf(err)
 		if err == nil {
 			got = proxy.Address
 		}
@@ -145,7 +146,7 @@ func TestApprovedClientHosts(t *testing.T) {
 		{"a:7000", "", "a:7000", "", false},
 		{"a:5671", "", "b:5671", "", false},
 	} {
-		ctx := parse(t, meshJoinCommand(), "")
+		ctx := commandtest.Parse(t, meshJoinCommand(), "")
 		s := siteConfig{ClientHosts: slices.Collect(strings.FieldsSeq(c.asked)), ClientListen: c.listen}
 		s.approve(ctx, slices.Collect(strings.FieldsSeq(c.approved)))
 		notes := fmt.Sprint(ctx.App.ErrWriter)
@@ -161,11 +162,11 @@ func TestEdgeRouterAcceptsNoSites(t *testing.T) {
 	// The file of --https-ca is missing, so a command line that passes the check fails before it connects.
 	missing := filepath.Join(t.TempDir(), "missing.pem")
 	for line, want := range map[string]string{"": "missing.pem", "--address a.example": refused, "--mesh-listen :7000": refused} {
-		c := parse(t, meshJoinCommand(), line)
+		c := commandtest.Parse(t, meshJoinCommand(), line)
 		if err := c.Set("https-ca", missing); err != nil {
 			t.Fatal(err)
 		}
-		if got := exitOf(meshJoin(c, enroll.Dir(t.TempDir()), token)); !strings.Contains(got, want) {
+		if got := commandtest.ExitOf(meshJoin(c, enroll.Dir(t.TempDir()), token)); !strings.Contains(got, want) {
 			t.Errorf("join %s:\n got %s\nwant %s", line, got, want)
 		}
 	}

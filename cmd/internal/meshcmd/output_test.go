@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/cmd/internal/command"
+	"sluice/cmd/internal/command/commandtest"
 	"sluice/router/control/enroll"
 	"sluice/tests/harness/home"
 )
@@ -55,7 +56,7 @@ func TestPreviewNamesSites(t *testing.T) {
 		{"-", "a b", true, "- user u (at a, b)"},
 		{"?", "a b", false, "? user u (at a, b)"},
 	} {
-		ctx := parse(t, meshApplyCommand(), "")
+		ctx := commandtest.Parse(t, meshApplyCommand(), "")
 		change := meshChange{PlanLine: command.PlanLine{Sign: c.sign, What: "user u"}, Sites: strings.Fields(c.sites), Disconnects: c.disconnects}
 		r := publishReport{Changed: true, Changes: []meshChange{change}, previewed: 2}
 		r.printPreview(ctx)
@@ -67,7 +68,7 @@ func TestPreviewNamesSites(t *testing.T) {
 
 func TestPreviewWithoutEffects(t *testing.T) {
 	for changed, want := range map[bool]string{true: "~ text of the configuration: no router behaves differently", false: "nothing would change"} {
-		ctx := parse(t, meshApplyCommand(), "")
+		ctx := commandtest.Parse(t, meshApplyCommand(), "")
 		r := publishReport{Changed: changed}
 		r.printPreview(ctx)
 		if got := strings.TrimSpace(fmt.Sprint(ctx.App.Writer)); got != want {
@@ -92,7 +93,7 @@ func TestContextFollowsTheMesh(t *testing.T) {
 		{"other:5671", "new:5671", own, "amqps://old:5671", true},
 	} {
 		home.New(t)
-		ctx := parse(t, meshRenewCommand(), "")
+		ctx := commandtest.Parse(t, meshRenewCommand(), "")
 		err := command.EditContexts(ctx, func(s *command.Contexts) error {
 			s.Contexts["app"] = map[string]string{"url": "amqps://old:5671", "cert": c.cert}
 			return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"sluice/cmd/internal/client"
+	"sluice/cmd/internal/command/commandtest"
 )
 
 func TestOptions(t *testing.T) {
@@ -71,7 +72,7 @@ func TestOptions(t *testing.T) {
 	} {
 		cmd := c.command()
 		action := cmd.Action
-		if got := exitOf(action(parse(t, cmd, "--sasl unknown "+c.line))); got != c.want {
+		if got := commandtest.ExitOf(action(commandtest.Parse(t, cmd, "--sasl unknown "+c.line))); got != c.want {
 			t.Errorf("%s %s:\n got %s\nwant %s", cmd.Name, c.line, got, c.want)
 		}
 	}
@@ -85,8 +86,8 @@ func TestGroupSequenceRange(t *testing.T) {
 		"4294967295": "ok",
 		"4294967296": "2: --group-sequence must be from 0 to 4294967295, but is 4294967296",
 	} {
-		if _, err := standardProperties(parse(t, Send(), "--group-sequence "+value)); exitOf(err) != want {
-			t.Errorf("%s: got %s, want %s", value, exitOf(err), want)
+		if _, err := standardProperties(commandtest.Parse(t, Send(), "--group-sequence "+value)); commandtest.ExitOf(err) != want {
+			t.Errorf("%s: got %s, want %s", value, commandtest.ExitOf(err), want)
 		}
 	}
 }
@@ -100,7 +101,7 @@ func TestHeaderOptions(t *testing.T) {
 		"--ttl 1s":     {Priority: 4, TTL: 1e9},
 	} {
 		var m template
-		if err := m.envelope(parse(t, Send(), line)); err != nil || fmt.Sprint(m.header) != fmt.Sprint(want) {
+		if err := m.envelope(commandtest.Parse(t, Send(), line)); err != nil || fmt.Sprint(m.header) != fmt.Sprint(want) {
 			t.Errorf("send %s: got %+v, %v; want %+v", line, m.header, err, want)
 		}
 	}
@@ -113,7 +114,7 @@ func TestTraceLogin(t *testing.T) {
 		"--user alice --password p":               "alice",
 		"--user alice --password p --login admin": "admin",
 	} {
-		c := parse(t, Trace(), line)
+		c := commandtest.Parse(t, Trace(), line)
 		o := client.Options{User: c.String("user"), Password: c.String("password")}
 		if err := traceLogin(c, &o); err != nil || o.User != want {
 			t.Errorf("trace %s: logs in as %q, %v; want %q", line, o.User, err, want)

@@ -13,6 +13,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/cmd/internal/client"
 	"sluice/cmd/internal/command"
+	"sluice/cmd/internal/command/commandtest"
 )
 
 func TestSubscriptionMustBeConfirmed(t *testing.T) {
@@ -43,7 +44,7 @@ func TestSubscriptionMustBeConfirmed(t *testing.T) {
 		{subscription{sql: "a > 1"}, &plain, noSQL},
 		{subscription{sql: "a > 1"}, &filtered, "ok"},
 	} {
-		if got := exitOf(c.request.confirm(c.reply, "q")); got != c.want {
+		if got := commandtest.ExitOf(c.request.confirm(c.reply, "q")); got != c.want {
 			t.Errorf("row %d, %+v: got %s, want %s", i, c.request, got, c.want)
 		}
 	}
@@ -115,7 +116,7 @@ func TestTraceExitStatus(t *testing.T) {
 		`{"result": "delivered", "complete": false}`: "4: ",
 		`{"result": "refused", "complete": true}`:    "4: ",
 	} {
-		if got := exitOf(printTrace(parse(t, Trace(), "--json"), []byte(result))); got != want {
+		if got := commandtest.ExitOf(printTrace(commandtest.Parse(t, Trace(), "--json"), []byte(result))); got != want {
 			t.Errorf("%s: got %q, want %q", result, got, want)
 		}
 	}
@@ -166,7 +167,7 @@ func TestTapNotes(t *testing.T) {
 		{"", true, false, linkRoute + tapping},
 		{"", true, true, tapping},
 	} {
-		ctx := parse(t, Tap(), c.options)
+		ctx := commandtest.Parse(t, Tap(), c.options)
 		p := tapPrinter{reporter: newReporter(ctx, "shown"), source: "q", missing: map[string]bool{}, warned: c.warned}
 		err := p.printStatuses([]tapStatus{{Router: "A", State: "tapped", LinkRoutes: c.linkRoutes}})
 		if got := fmt.Sprint(ctx.App.ErrWriter); err != nil || got != c.want {
@@ -177,7 +178,7 @@ func TestTapNotes(t *testing.T) {
 
 func TestAcceptedIsListedUnlessAllWere(t *testing.T) {
 	for accepted, want := range map[uint64]string{2: "", 1: "accepted: 1\n", 0: ""} {
-		c := parse(t, Send(), "")
+		c := commandtest.Parse(t, Send(), "")
 		newReporter(c, "sent").finish(summary{Messages: 2, Outcomes: map[string]uint64{outcomeAccepted: accepted}})
 		if _, got, _ := strings.Cut(fmt.Sprint(c.App.ErrWriter), "\n"); got != want {
 			t.Errorf("%d of 2 accepted: got %q, want %q", accepted, got, want)

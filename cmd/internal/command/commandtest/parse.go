@@ -1,4 +1,4 @@
-package messagecmd
+package commandtest
 
 import (
 	"fmt"
@@ -10,9 +10,9 @@ import (
 	"sluice/cmd/internal/command"
 )
 
-// parse returns the context that the action of cmd would get for a command line. Options must precede arguments, and ” is
-// an empty word. The output of the context can be read with fmt.Sprint.
-func parse(t *testing.T, cmd *cli.Command, line string) (parsed *cli.Context) {
+// Parse returns the context that the action of cmd would get for a command line. Options must precede arguments, and two
+// apostrophes stand for an empty word. The output of the context can be read with fmt.Sprint.
+func Parse(t *testing.T, cmd *cli.Command, line string) (parsed *cli.Context) {
 	t.Helper()
 	args := []string{"sluice", cmd.Name}
 	for word := range strings.FieldsSeq(line) {
@@ -29,8 +29,8 @@ func parse(t *testing.T, cmd *cli.Command, line string) (parsed *cli.Context) {
 	return parsed
 }
 
-// exitOf returns the exit status and the message that err leads to, or "ok".
-func exitOf(err error) string {
+// ExitOf returns the exit status and the message that err leads to, or "ok".
+func ExitOf(err error) string {
 	if err == nil {
 		return "ok"
 	}

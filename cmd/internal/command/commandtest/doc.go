@@ -1,0 +1,2 @@
+// Package commandtest parses command lines for the tests of the commands.
+package commandtest

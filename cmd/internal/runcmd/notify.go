@@ -61,7 +61,7 @@ func (m systemd) tell(news ...string) {
 // looking is how often a router that starts is asked whether it serves.
 const looking = 20 * time.Millisecond
 
-// reportStart says what a router waits for, and in the end that it serves. It returns then,
+// reportStart tells the service manager why the router is not ready yet, and finally that it is ready. It returns then,
 // or when ctx is done.
 func reportStart(ctx context.Context, m serviceManager, readiness func() string) {
 	if m == (systemd{}) {

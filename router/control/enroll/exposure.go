@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -21,17 +20,12 @@ func (d Dir) Warnings() (warnings []string) {
 		return nil // the code that uses the directory reports this
 	}
 	const othersRead, othersWrite = 0o004, 0o002
-	dirRemedy, fileRemedy := "set its mode to 0700", "set the mode to 0600"
-	if runtime.GOOS == "windows" {
-		dirRemedy = `restrict access with icacls, as "sluice guide windows" shows`
-		fileRemedy = dirRemedy
-	}
 	if err := platform.Writable(string(d)); errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
 		warnings = append(warnings, fmt.Sprintf("%s is read-only for this user, so certificates cannot be renewed, and revocations and "+
 			"the mesh's configuration are forgotten at a restart; make it writable, or copy it to a persistent volume", d))
 	}
 	if platform.Perm(string(d), info)&othersWrite != 0 {
-		warnings = append(warnings, fmt.Sprintf("every user of this machine can put files into %s; %s", d, dirRemedy))
+		warnings = append(warnings, fmt.Sprintf("every user of this machine can put files into %s; %s", d, platform.PrivateDirRemedy))
 	}
 	var readable, writable []string
 	entries, _ := os.ReadDir(string(d))
@@ -47,10 +41,10 @@ func (d Dir) Warnings() (warnings []string) {
 		}
 	}
 	if writable != nil {
-		warnings = append(warnings, fmt.Sprintf("every user of this machine can change %s in %s; %s", strings.Join(writable, ", "), d, fileRemedy))
+		warnings = append(warnings, fmt.Sprintf("every user of this machine can change %s in %s; %s", strings.Join(writable, ", "), d, platform.PrivateFileRemedy))
 	}
 	if readable != nil {
-		warnings = append(warnings, fmt.Sprintf("%s in %s can be read by others; %s", strings.Join(readable, ", "), d, fileRemedy))
+		warnings = append(warnings, fmt.Sprintf("%s in %s can be read by others; %s", strings.Join(readable, ", "), d, platform.PrivateFileRemedy))
 	}
 	return warnings
 }

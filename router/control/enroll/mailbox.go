@@ -9,13 +9,13 @@ import (
 	"io/fs"
 	"os"
 	"regexp"
-	"runtime"
 	"sync"
 	"time"
 
 	"sluice/router/control/files"
 	"sluice/router/control/internal/overlay"
 	"sluice/router/control/measure"
+	"sluice/router/internal/base/platform"
 )
 
 // A command sends requests to its router through files, as it does for everything else. That needs no port and no AMQP
@@ -89,10 +89,7 @@ func (d Dir) Ask(ctx context.Context, q overlay.Request) ([]overlay.Reply, error
 }
 
 func (d Dir) notRunning() error {
-	if runtime.GOOS == "windows" {
-		return fmt.Errorf("%w; start it with \"net start sluice\", or without a service with: sluice run -c %s", ErrNotRunning, measure.Argument(d.Path(ConfigFile)))
-	}
-	return fmt.Errorf("%w; start it with \"sluice run -c %s\"", ErrNotRunning, measure.Argument(d.Path(ConfigFile)))
+	return fmt.Errorf("%w; "+platform.StartRemedy, ErrNotRunning, measure.Argument(d.Path(ConfigFile)))
 }
 
 func readReplies(path string) (replies []overlay.Reply, err error) {

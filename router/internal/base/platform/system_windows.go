@@ -16,4 +16,8 @@ const (
 const (
 	AccessRemedy = "Windows or another program has reserved the port, so use another one" // for ErrAccess from a listener
 	ReloadRemedy = `run "sc.exe control sluice paramchange" there`                        // reloads without a connection
+
+	PrivateDirRemedy  = `restrict access with icacls, as "sluice guide windows" shows`
+	PrivateFileRemedy = PrivateDirRemedy
+	StartRemedy       = `start it with "net start sluice", or without a service with: sluice run -c %s` // a format for the path of a site's configuration
 )

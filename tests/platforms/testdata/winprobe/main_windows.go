@@ -1,4 +1,4 @@
-// Winprobe does for the tests what Wine's own commands cannot.
+// Winprobe performs the test steps for which Wine has no command of its own.
 //
 //	winprobe status       prints the state, the two exit codes and the wait hint of the service "sluice"
 //	winprobe paramchange  sends that request to the service

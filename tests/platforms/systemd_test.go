@@ -37,6 +37,7 @@ func TestSystemd(t *testing.T) {
 	step(t, "install", func(t *testing.T) {
 		guest(t, `dpkg -i new.deb
 			test "$(property StatusText)" = Ready
+			sluice manage query --type listener | grep '"idleTimeoutSeconds": 60'
 			messages
 			ss -Hltnp | grep sluice >ports
 			fails grep -v 127.0.0.1: ports
@@ -59,6 +60,7 @@ func TestSystemd(t *testing.T) {
 	})
 	step(t, "removal", testRemoval)
 	step(t, "upgrade", testUpgrade)
+	step(t, "existing configuration", testExistingConfiguration)
 	step(t, "rpm", testRPM)
 }
 
@@ -231,6 +233,21 @@ func testUpgrade(t *testing.T) {
 		ls /var/lib/private/sluice/ca.key`)
 }
 
+// Only a new installation gets the longer idle timeout, and only in the packaged file.
+func testExistingConfiguration(t *testing.T) {
+	guest(t, `dpkg -i old.deb
+		cp $conf before.conf
+		dpkg -i new.deb </dev/null
+		cmp $conf before.conf
+		dpkg -P sluice
+
+		echo '# mine' >>before.conf
+		install -D -m 644 before.conf $conf
+		dpkg --force-confold -i new.deb
+		cmp $conf before.conf
+		dpkg -P sluice`)
+}
+
 // Debian's rpm does not know what is installed, hence --nodeps.
 func testRPM(t *testing.T) {
 	guest(t, `rpm --nodeps -i old.rpm
@@ -246,6 +263,13 @@ func testRPM(t *testing.T) {
 
 		# The system's presets enable a new service, but do not start it.
 		rpm --nodeps -i new.rpm
+		grep -x '    idleTimeoutSeconds: 60' $conf
 		systemctl is-enabled sluice
-		fails systemctl is-active sluice`)
+		fails systemctl is-active sluice
+		rpm -e sluice
+
+		# An upgrade leaves an unedited configuration as it is.
+		rpm --nodeps -i old.rpm
+		rpm --nodeps -U new.rpm
+		fails grep idleTimeoutSeconds $conf`)
 }

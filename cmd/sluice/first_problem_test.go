@@ -66,8 +66,10 @@ var incidents = []incident{
 		name: "slow workers at the hub", before: func(p *plant) { p.workerAt = "A"; p.work(3*time.Second, false); p.work(3*time.Second, false) },
 		mesh: `slow-subscriber: Workers of "jobs" do not keep up`,
 	},
-	{ // with whole seconds, the router's samples fall between two jobs, when no large message may be waiting
-		name: "slow workers", before: func(p *plant) { p.work(time.Second, false); p.work(time.Second, false) },
+	{
+		// Every second sample of the router falls at the instant between two jobs, when no large message may be waiting. With
+		// jobs of one second, all samples would, and the schedule alone would decide whether three in a row find no backlog.
+		name: "slow workers", before: func(p *plant) { p.work(2*time.Second, false); p.work(2*time.Second, false) },
 		single: `slow-subscriber: Workers of "jobs" do not keep up`, mesh: `slow-subscriber: Workers of "jobs" do not keep up`,
 	},
 	{

@@ -20,7 +20,11 @@ func (t *Table) Preview(name address.Address, orNew bool) *forward.Address {
 }
 
 func (t *Table) standIn(name address.Address, treatment forward.Treatment) *forward.Address {
-	a := forward.NewAddress(name.Key(), treatment, forward.Hooks{Exchange: t.Exchange})
+	hooks := forward.Hooks{Exchange: t.Exchange}
+	if treatment.DeadLetter != "" { // to name the dead-letter address; a stand-in must not join the table's own active set
+		hooks.Active = &forward.ActiveSet{FailedJobs: t.shards[0].active.FailedJobs}
+	}
+	a := forward.NewAddress(name.Key(), treatment, hooks)
 	t.Topics.Adopt(a)
 	return a
 }

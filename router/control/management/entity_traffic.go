@@ -1,6 +1,7 @@
 package management
 
 import (
+	"sluice/amqp/encoding"
 	"sluice/links"
 	"sluice/router/internal/base/traffic"
 )
@@ -62,6 +63,34 @@ var trafficGetters = getters[traffic.Address]{
 	"lastError":            func(a *traffic.Address) any { return orNil(lastFailure(a).Error) },
 	"lastFailureUser":      func(a *traffic.Address) any { return orNil(lastFailure(a).User) },
 	"lastFailureContainer": func(a *traffic.Address) any { return orNil(lastFailure(a).Container) },
+
+	"paused":            pausedJobs,
+	"workQueueSettings": workQueueSettings,
+}
+
+func pausedJobs(a *traffic.Address) any {
+	if a.WorkQueue == nil {
+		return uint32(0)
+	}
+	return uint32(a.WorkQueue.Paused)
+}
+
+func workQueueSettings(a *traffic.Address) any {
+	w := a.WorkQueue
+	if w == nil {
+		return nil
+	}
+	acceptWhen := "done"
+	if w.AcceptQueued {
+		acceptWhen = "queued"
+	}
+	return encoding.Map{
+		{Key: "retrySeconds", Value: uint32(w.Retry.Seconds())},
+		{Key: "unsettledTimeoutSeconds", Value: uint32(w.UnsettledTimeout.Seconds())},
+		{Key: "deadLetterAddress", Value: orNil(w.DeadLetter)},
+		{Key: "acceptWhen", Value: acceptWhen},
+		{Key: "singleActive", Value: w.SingleActive},
+	}
 }
 
 func endedAs(f links.Fate) func(*traffic.Address) any {

@@ -145,7 +145,7 @@ var appendedColumns = []string{
 	"router.config.address.workQueue", "router.config.address.singleActive", "router.link.receiverRole", "vhost.tenant",
 	"router.config.address.retrySeconds", "router.config.address.deadLetterAddress",
 	"listener.clientRecovery",
-	"problem.waiting", "router.config.address.acceptWhen",
+	"problem.waiting", "router.config.address.acceptWhen", "traffic.paused", "traffic.workQueueSettings",
 }
 
 // allColumns returns the columns of several types, each name once.

@@ -50,6 +50,15 @@ type Address struct {
 
 	Balance     links.BalanceCounts
 	LastFailure *links.Failure // of a receiver here; nil for none
+	WorkQueue   *WorkQueue     // nil unless the address is a work queue
+}
+
+// A WorkQueue has the settings of a work queue at one router, and the number of its paused jobs.
+type WorkQueue struct {
+	Paused                     int // waiting jobs that all workers have failed, and that are not yet due for a retry
+	Retry, UnsettledTimeout    time.Duration
+	DeadLetter                 string // the dead-letter address, with the prefix of the queue's tenant
+	AcceptQueued, SingleActive bool
 }
 
 const (

@@ -122,7 +122,7 @@ function item({ kind, name, detail, status, reason, steps = [] }) {
   const end = reason || steps.length === 0;
   return h("li", {},
     h("div", { class: status === "skipped" ? "quiet" : null },
-      kind !== "omitted" && `${kind} `, h("strong", {}, kind.endsWith("router") ? linkTo("router", name) : name), " ",
+      kind !== "omitted" && `${kind} `, h("strong", {}, kind.endsWith("router") ? linkTo("router", name) : kind === "address" ? linkTo("addresses", name) : name), " ",
       detail && h("span", { class: "quiet" }, `${detail} `),
       end && h("span", { class: `pill ${levels[status]}` }, words[status] ?? status),
       reason && h("span", { class: levels[status] }, ` ${reason}`)),

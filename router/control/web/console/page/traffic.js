@@ -17,9 +17,9 @@ import { addressOf } from "./words.js";
 
 const COUNTERS = ["fromClients", "toClients", "fromBrokers", "toBrokers", ...OUTCOMES, "failedAttempts"];
 const BACKLOG = ["waiting", "unsettled"];
-const SUMMED = [...COUNTERS, ...BACKLOG, "senders", "receivers", "brokerSenders", "brokerReceivers", "stuckReceivers"];
+const SUMMED = [...COUNTERS, ...BACKLOG, "senders", "receivers", "brokerSenders", "brokerReceivers", "stuckReceivers", "paused"];
 const FLAGS = ["distribution", "dynamic", "linkRouted", "full"];
-const TRAFFIC = ["address", ...SUMMED, ...FLAGS, "underWay", "lastFailure", "lastError", "lastFailureUser", "lastFailureContainer"];
+const TRAFFIC = ["address", ...SUMMED, ...FLAGS, "workQueueSettings", "underWay", "lastFailure", "lastError", "lastFailureUser", "lastFailureContainer"];
 const CONNECTION = ["identity", "container", "role", "dir", "active", "bytesIn", "bytesOut"];
 /** An address is stuck when its backlog has not moved for this long. */
 const STUCK_AFTER = 10_000;
@@ -167,6 +167,9 @@ export class Traffic {
       this.addresses.set(row.address, sum);
       for (const name of SUMMED) sum[name] += row[name] ?? 0;
       for (const name of FLAGS) sum[name] ||= row[name];
+      // A job is retried by the settings of its sender's router. Routers before 0.7 report neither those nor their paused jobs.
+      if (row.workQueueSettings && (row.waiting || row.senders || !sum.workQueue)) sum.workQueue = row.workQueueSettings;
+      sum.pausedUnknown ||= row.waiting > 0 && row.paused == null;
       // Each router has its own last failure. One whose count has just risen has the newest.
       if (row.lastFailure && (row.failedAttempts || !sum.lastFailure)) sum.lastFailure = lastFailure(row);
       if (deltas.knows(`fromClients ${row.address}`)) this.history.observe(`address/${row.address}`);

@@ -3,12 +3,12 @@ import { balanceBar, balanceCard, failureText } from "../balance.js";
 import { trafficCharts } from "../chart.js";
 import { h } from "../dom.js";
 import { loadLinks } from "../links.js";
-import { linkTo, missingNote, pill, stateColumn, tiles, trafficFigures } from "../parts.js";
+import { facts, linkTo, missingNote, pill, stateColumn, tiles, trafficFigures } from "../parts.js";
 import { oneOf } from "../selection.js";
 import { describeAddress } from "../states.js";
 import { Table } from "../table.js";
 import { BY_STATE, unusedAddress } from "../traffic.js";
-import { Rates, many, rate } from "../words.js";
+import { Rates, duration, many, number, rate } from "../words.js";
 import { linkColumns } from "./links.js";
 import { problemList } from "./problems.js";
 import { subscriptionColumns, subscriptionsOf } from "./subscriptions.js";
@@ -22,12 +22,12 @@ const linkRates = new Rates();
 export const addressColumns = [
   { title: "Address", order: ["address"], value: (a) => a.name, show: (a) => linkTo("addresses", a.name) },
   stateColumn,
-  { title: "Routing", order: ["distribution"], value: routing },
+  { title: "Routing", order: ["distribution"], value: routing, show: (a) => [routing(a), a.workQueue && queueSummary(a.workQueue)] },
   { title: "Senders", order: ["senders"], value: (a) => a.senders, numeric: true },
   { title: "Receivers", order: ["receivers"], value: (a) => a.receivers, numeric: true },
   { title: "Sent", order: ["fromClients"], value: (a) => a.sent, show: (a) => rate(a.sent), numeric: true },
   { title: "Delivered", order: ["toClients"], value: (a) => a.delivered, show: delivered, numeric: true },
-  { title: "Waiting", order: ["waiting"], value: (a) => a.waiting, numeric: true },
+  { title: "Waiting", order: ["waiting"], value: (a) => a.waiting, show: waiting, numeric: true },
   { title: "Waiting time", order: ["waiting"], value: (a) => a.wait.seconds, show: (a) => a.wait.text, numeric: true },
   { title: "Unsettled", order: ["unsettled"], value: (a) => a.unsettled, numeric: true },
   { title: "Outcomes", order: ["failedAttempts"], value: (a) => a.failed, show: outcomes, numeric: true },
@@ -81,7 +81,8 @@ export default {
       h("div", { class: "heading" }, h("h1", {}, name), pill(a)),
       h("p", { class: "quiet" }, h("span", { class: a.level }, `${a.reason}. `), explain[routing(a)]),
       problemList(page.problems.filter((p) => p.address === name || p.subject === name || (topic && patterns.includes(p.subject))), page),
-      tiles({ ...trafficFigures(history, `address/${name}`), ...!ownDeliveries && { Delivered: null }, Subscriptions: topic && subscriptions.rows.length + subscriptions.omitted }),
+      tiles({ ...trafficFigures(history, `address/${name}`), ...!ownDeliveries && { Delivered: null }, Paused: a.workQueue && !a.pausedUnknown && a.paused, Subscriptions: topic && subscriptions.rows.length + subscriptions.omitted }),
+      a.workQueue && workQueueCard(a),
       balanceCard(page.traffic, `address/${name}`, attempts(a)),
       trafficCharts(history, `address/${name}`, ownDeliveries),
       clients("Senders", senders, side(true), a.sent || a.failed ? "Messages come from anonymous or short-lived senders." : "Nobody sends to this address."),
@@ -100,6 +101,38 @@ export default {
 function delivered(a) {
   if (!a.patterns.length) return rate(a.delivered);
   return [a.delivered > 0 && rate(a.delivered), h("small", { class: "quiet" }, a.delivered ? "and to wildcards" : "to wildcards")];
+}
+
+/** @param {import("../types.js").Entity} a */
+function waiting(a) {
+  return [number(a.waiting), a.paused > 0 && !a.pausedUnknown && h("small", {}, `${number(a.paused)} paused`)];
+}
+
+/** @param {number} seconds A setting, which must not be rounded. */
+const period = (seconds) => (seconds % 3600 === 0 && seconds < 172800) || (seconds % 60 === 0 && seconds < 3600) ? duration(seconds) : many(seconds, "second");
+
+/** @param {import("../types.js").Entity} queue the attribute workQueueSettings */
+const retryPeriod = (queue) => (queue.retrySeconds ? period(queue.retrySeconds) : "about 4 seconds");
+
+/** @param {import("../types.js").Entity} queue Without either setting, a queue retries dead letters for ever. */
+const limitsRetries = (queue) => Boolean(queue.retrySeconds || queue.deadLetterAddress);
+
+/** @param {import("../types.js").Entity} queue */
+function queueSummary(queue) {
+  const retries = [`retries for ${retryPeriod(queue)}`, queue.deadLetterAddress && [", dead letters to ", linkTo("addresses", queue.deadLetterAddress)]];
+  const parts = [queue.singleActive && "single active", queue.acceptWhen === "queued" && "accepted when queued", limitsRetries(queue) && retries].filter(Boolean);
+  return parts.length > 0 && h("small", { class: "quiet" }, parts.map((part, i) => [i > 0 && ", ", part]));
+}
+
+/** @param {import("../types.js").Entity} a */
+function workQueueCard({ workQueue: queue, distribution }) {
+  return facts("Work queue", {
+    "Jobs go to": queue.singleActive ? "a single active worker" : `the ${distribution === "closest" ? "nearest" : "least busy"} worker`,
+    "A job is accepted": queue.acceptWhen === "queued" ? "when it is queued, unless it is durable" : "when it is done",
+    "Retries": `for ${retryPeriod(queue)}${limitsRetries(queue) ? "" : ", but dead letters without a limit"}`,
+    "Worker timeout": queue.unsettledTimeoutSeconds ? period(queue.unsettledTimeoutSeconds) : "none",
+    "Dead-letter address": queue.deadLetterAddress ? linkTo("addresses", queue.deadLetterAddress) : "none",
+  });
 }
 
 /** @param {import("../types.js").Entity} a */
@@ -127,6 +160,7 @@ function describeTopic(known, { rows, missing }, patterns, page) {
 const explain = {
   balanced: "Each message goes to one receiver: the least busy.",
   closest: "Each message goes to one receiver: the nearest.",
+  "work queue": "The router keeps each job until a worker has processed it.",
   multicast: "Each message goes to all receivers.",
   topic: "Each message goes to all matching subscriptions.",
   broker: "A broker is attached to this address.",
@@ -137,6 +171,7 @@ const explain = {
 /** @param {import("../types.js").Entity} a */
 function routing(a) {
   if (a.linkRouted) return "link route";
+  if (a.workQueue) return "work queue";
   if (a.brokerSenders || a.brokerReceivers) return "broker";
   return a.dynamic ? "reply" : a.distribution;
 }

@@ -22,7 +22,7 @@ export function markdown(text, to) {
       const code = [];
       while (i < lines.length && lines[i] !== "```") code.push(lines[i++]);
       i++;
-      out.push(h("pre", { tabindex: "0" }, h("code", {}, code.join("\n"))));
+      out.push(h("pre", { tabindex: "0", class: line === "```text" && code.some((l) => /──[>┐]/.test(l)) && "diagram" }, h("code", {}, code.join("\n"))));
     } else if (line.startsWith("|")) {
       const rows = [line];
       while (lines[i]?.startsWith("|")) rows.push(lines[i++]);
@@ -63,7 +63,7 @@ function table(rows, to) {
   return h("div", { class: "scroll", tabindex: "0" }, h("table", {},
     h("thead", {}, h("tr", {}, titles.map((c) => h("th", { scope: "col" }, inline(c, to))))),
     h("tbody", {}, rows.slice(2).map((row) => h("tr", {}, cells(row).map((c, i) =>
-      h("td", { "data-title": titles[i]?.replaceAll("`", "") }, h("span", {}, inline(c, to)))))))));
+      h("td", { "data-title": titles[i]?.replace(/`|\[|\]\(.*?\)/g, "") }, h("span", {}, inline(c, to)))))))));
 }
 
 function inline(text, to) {

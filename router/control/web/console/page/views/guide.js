@@ -50,6 +50,20 @@ function link(from, target) {
   return m && `#/guide/${m[1] || from}${m[2] ? `/${m[2]}` : ""}`;
 }
 
+/** A chapter of more characters than this, about three screens, gets a list of its sections. */
+const LONG_CHAPTER = 8000;
+
+/**
+ * Renders a chapter. A long one has the list of its sections below its title.
+ * @param {string} name
+ */
+function chapter(name) {
+  const text = chapters.get(name), [title, ...rest] = markdown(text, (target) => link(name, target));
+  const sections = text.length > LONG_CHAPTER ? rest.filter((e) => e.tagName === "H2") : [];
+  const items = sections.map((e) => h("li", {}, h("a", { href: link(name, `#${e.id}`) }, e.textContent)));
+  return [title, items.length > 0 && h("ul", { class: "sections card", "aria-label": "Sections" }, items), rest];
+}
+
 export default {
   title: "Guide",
   every: 10,
@@ -75,7 +89,7 @@ export default {
     };
     return h("article", { class: "guide", key: name, onclick },
       h("div", { class: "row" }, searchBox("Search the guide", query, (words) => search(words, page)), name !== "README" && h("a", { href: "#/guide" }, "All chapters")),
-      h("div", { class: results && "results", key: results ? "results" : "chapter" }, markdown(results ?? chapters.get(name), (target) => link(name, target))));
+      h("div", { class: results && "results", key: results ? "results" : "chapter" }, results ? markdown(results, (target) => link(name, target)) : chapter(name)));
   },
 
   leave,

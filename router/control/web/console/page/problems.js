@@ -11,13 +11,20 @@ const cause = (p) => p.cause ?? (p.kind === "lost-router" ? `lost-router/${p.sub
 const ABOUT_ADDRESS = ["stuck-receiver", "no-receivers", "full-address", "slow-subscriber"];
 
 /**
+ * Makes a suggested command safe to paste on Windows. A Unix router puts names that peers have chosen in single quotes, which
+ * cmd.exe ignores, and leaves percent signs unquoted. Both become "?", as the unsafe characters do in a Windows router's commands.
+ * @param {string | undefined} command
+ */
+const localCommand = (command) => (navigator.userAgent.includes("Windows") ? command?.replace(/\$?'.*'|%/gs, "?") : command);
+
+/**
  * Adds the router, the address and the connection that a problem concerns.
  * @param {import("./types.js").Entity} p
  * @param {import("./types.js").Router} router
  */
 function locate(p, router) {
   const id = p.connectionId ?? (p.affectedType?.endsWith(".connection") ? p.affected : null);
-  return { ...p, router, address: p.address ?? (ABOUT_ADDRESS.includes(p.kind) ? p.subject : null), connection: id == null ? null : `${router.id}/${id}` };
+  return { ...p, router, command: localCommand(p.command), address: p.address ?? (ABOUT_ADDRESS.includes(p.kind) ? p.subject : null), connection: id == null ? null : `${router.id}/${id}` };
 }
 
 /** Sets page.reports to what all routers report, and page.problems to one report for each cause. */

@@ -159,6 +159,17 @@ func TestNothingHalfDone(t *testing.T) {
 	}
 }
 
+func TestRepairedValueKeepsItsComment(t *testing.T) {
+	for _, value := range []string{"GSSAPI ANONYMOUS", `"GSSAPI ANONYMOUS"`} {
+		p := &Plan{file: "x.conf"}
+		p.read("listener {\n  saslMechanisms: " + value + "  # why\n}\n")
+		p.repair()
+		if got := p.text.String(); !strings.Contains(got, "\n  saslMechanisms: ANONYMOUS  # why\n") {
+			t.Errorf("%s becomes\n%s", value, got)
+		}
+	}
+}
+
 // What a file is made into needs no more changes, and no text of a file ends the program.
 func FuzzRepair(f *testing.F) {
 	for _, s := range []string{

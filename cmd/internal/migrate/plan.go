@@ -138,7 +138,8 @@ func (p *Plan) repair() {
 			}
 			edited[r.Pos.Line] = true
 			if r.Value != "" {
-				edits = append(edits, edit{r.Pos.Line, q.Text, revalue(attribute.FindStringSubmatch(p.text[r.Pos.Line-1].text)[4], r.Value)})
+				old, _, _ := strings.Cut(attribute.FindStringSubmatch(p.text[r.Pos.Line-1].text)[4], "#")
+				edits = append(edits, edit{r.Pos.Line, q.Text, revalue(strings.TrimSpace(old), r.Value)})
 				continue
 			}
 			if r.Rename != "" {

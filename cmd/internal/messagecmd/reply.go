@@ -242,6 +242,9 @@ func (r *replying) execute(ctx context.Context, request string) (string, error) 
 	c.Stdin, c.Stdout, c.Stderr = strings.NewReader(request), &out, &problems
 	if err := c.Run(); err != nil {
 		first := strings.SplitAfterN(strings.TrimSpace(problems.String()), "\n", 2)[0]
+		if first == "" {
+			return "", fmt.Errorf("the command for replies failed (%w)", err)
+		}
 		return "", fmt.Errorf("the command for replies failed (%w) and printed: %s", err, platform.TrimLineEnd(first))
 	}
 	return platform.TrimLineEnd(out.String()), nil

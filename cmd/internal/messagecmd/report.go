@@ -249,11 +249,14 @@ func (r *reporter) finish(s summary) {
 			fmt.Fprintf(r.stderr, "%s: %d\n", name, n)
 		}
 	}
-	for name, n := range map[string]*uint64{"lost": s.Lost, "duplicates": s.Duplicates, "out of order": s.OutOfOrder} {
+	printCount := func(name string, n *uint64) {
 		if n != nil && *n > 0 {
 			fmt.Fprintf(r.stderr, "%s: %d\n", name, *n)
 		}
 	}
+	printCount("lost", s.Lost)
+	printCount("duplicates", s.Duplicates)
+	printCount("out of order", s.OutOfOrder)
 }
 
 // Names of outcomes in reports.

@@ -184,7 +184,7 @@ func (t *pathFinder) destinations(parent *trace.Step, dests []preview.Destinatio
 			omitted++
 		}
 	}
-	t.omit(parent, omitted, "routers")
+	t.omit(parent, omitted, "router")
 	order := []trace.Status{trace.Waits, trace.Delivered, trace.Unknown, trace.Skipped}
 	for _, status := range order {
 		var rest *trace.Step
@@ -204,7 +204,7 @@ func (t *pathFinder) destinations(parent *trace.Step, dests []preview.Destinatio
 		if rest == nil {
 			continue
 		}
-		if rest.Name = fmt.Sprintf("%d more receivers", n); status == trace.Waits || status == trace.Delivered {
+		if rest.Name = more(n, "receiver"); status == trace.Waits || status == trace.Delivered {
 			rest.Count, rest.Selector = n, ""
 		} else if rest.Selector != "" {
 			rest.Selector = "of any kind"

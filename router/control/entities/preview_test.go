@@ -1,0 +1,151 @@
+package entities
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"sluice/router/control/config"
+	"sluice/router/control/policy"
+	"sluice/router/internal/assembly/login"
+)
+
+func load(t *testing.T, sections ...string) *config.Config {
+	t.Helper()
+	text := "router {\nid: A\nmode: interior\n}\n"
+	for _, s := range sections {
+		text += strings.NewReplacer(" {", " {\n", "; ", "\n", "}", "\n}\n").Replace(s)
+	}
+	c, problems := config.LoadText("test.conf", text, config.Options{})
+	for _, p := range problems {
+		if !p.Warning {
+			t.Fatal(p.Message())
+		}
+	}
+	return c
+}
+
+func wantEffects(t *testing.T, got []Effect, err error, want ...Effect) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("effects (-want +got):\n%s", diff)
+	}
+}
+
+func listener(name string, port int, rest string) string {
+	return fmt.Sprintf("listener {name: %s; host: 127.0.0.1; port: %d; %s}", name, port, rest)
+}
+
+func TestPreviewOfListeners(t *testing.T) {
+	one := listener("a", 1, "")
+	for _, c := range []struct {
+		running, next, managed []string
+		want                   Effect
+	}{
+		{nil, []string{one}, nil, Effect{"+", "listener a", ""}},
+		{[]string{one}, nil, nil, Effect{"-", "listener a", ""}},
+		{[]string{one}, []string{listener("a", 2, "")}, nil, Effect{"~", "listener a", "changes port; the router stops the listener and starts it again"}},
+		{[]string{one}, []string{listener("a", 1, "maxSessions: 5")}, nil, Effect{"~", "listener a", "changes maxSessions; the listener keeps its socket"}},
+		{[]string{one}, nil, []string{"+ listener a"}, Effect{"=", "listener a", "created by a management command; a reload keeps it, but a restart removes it"}},
+		{nil, []string{one}, []string{"- listener a"}, Effect{"=", "listener a",
+			"removed by a management command; a reload creates it again only if its section in the file has changed since the last reload"}},
+		{[]string{listener("a", 2, "")}, []string{one}, []string{"~ listener a: port"}, Effect{"=", "listener a",
+			"a management command has changed port; a reload changes this back only if the section in the file has changed since the last reload"}},
+	} {
+		kept := listener("kept", 9, "")
+		got, err := Preview(load(t, append(c.running, kept)...), load(t, append(c.next, kept)...), c.managed, nil)
+		wantEffects(t, got, err, c.want)
+	}
+	_, err := Preview(load(t, one), load(t, listener("b", 1, "")), []string{"+ listener a"}, nil)
+	if err == nil || !strings.Contains(err.Error(), "both need 127.0.0.1:1") {
+		t.Errorf("two listeners on one port give %v", err)
+	}
+}
+
+func TestPreviewOfReattaches(t *testing.T) {
+	running, next := load(t), load(t, "address {prefix: q; distribution: multicast}")
+	names := []string{"unchanged"}
+	var want []Effect
+	for i := range 22 {
+		names = append(names, fmt.Sprint("q/", i))
+		want = append(want, Effect{"!", fmt.Sprint("links of q/", i),
+			`the change of distribution from balanced to multicast waits until they attach again; after the reload, run "sluice manage reattach"`})
+	}
+	wantEffects(t, PreviewReattaches(running, next, nil, names[:21]), nil, want[:20]...)
+	wantEffects(t, PreviewReattaches(running, next, nil, names), nil, append(want[:20], Effect{"!", "links of 2 more addresses", "they must attach again too"})...)
+	for _, managed := range []struct {
+		running, next *config.Config
+		line          string
+	}{{running, next, "- address q/#"}, {next, running, "+ address q/#"}} {
+		effects, err := Preview(managed.running, managed.next, []string{managed.line}, nil)
+		wantEffects(t, PreviewReattaches(managed.running, managed.next, effects, names), err)
+	}
+}
+
+func disconnects(t *testing.T, running, next *config.Config, records ...login.Record) ([]Effect, error) {
+	t.Helper()
+	logins, err := json.Marshal(records)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return PreviewDisconnects(running, next, nil, nil, logins)
+}
+
+func TestPreviewOfDisconnects(t *testing.T) {
+	c := load(t, listener("a", 1, ""))
+	socket := c.Listeners[0].Network() + "127.0.0.1:1"
+	user := func(name string) policy.Caller {
+		return policy.Caller{User: name, Host: netip.MustParseAddr("10.0.0.1")}
+	}
+	moved := func(role config.Role, container string, caller policy.Caller) login.Record {
+		return login.Record{Subject: true, Tenant: "old/", Role: role, Container: container, Caller: caller}
+	}
+	connector := user("")
+	connector.Connector = true
+	got, err := disconnects(t, c, c,
+		login.Record{Subject: true, Socket: socket, Caller: user("stays")},
+		moved(config.RoleNormal, "1", user("bob")), moved(config.RoleNormal, "2", user("bob")), moved(config.RoleEdge, "E", user("")),
+		moved(config.RoleInterRouter, "B", user("")), moved(config.RoleRouteContainer, "mq", user("")), moved(config.RoleNormal, "far", connector),
+		login.Record{MeshUser: "ann", Socket: socket, Caller: user("ann")},
+		login.Record{MeshUser: "cy", Listener: "a", Caller: user("cy")},
+		login.Record{MeshUser: "di", Listener: "gone", Caller: user("di")},
+	)
+	const closes, tenant, mesh = "the router closes its connection: ", "its tenant changes, so it must connect again", "the listener no longer has meshClients"
+	wantEffects(t, got, err,
+		Effect{"-", "user bob", "the router closes 2 of its connections: " + tenant}, Effect{"-", "edge router E", closes + tenant},
+		Effect{"-", "router B", closes + tenant}, Effect{"-", "container mq", closes + tenant}, Effect{"-", "container far", closes + tenant},
+		Effect{"-", "user ann", closes + mesh}, Effect{"-", "user cy", closes + mesh},
+	)
+
+	missing := login.Record{PasswordUser: "bob", UsersFile: filepath.Join(t.TempDir(), "users"), Caller: user("bob")}
+	if got, _ = disconnects(t, c, c, missing, missing); len(got) != 1 || got[0].Sign != "?" || got[0].What != "users file "+missing.UsersFile {
+		t.Errorf("an unreadable users file gives %q", got)
+	}
+	missing.Socket = socket // that listener has no users file
+	got, err = disconnects(t, c, c, missing)
+	wantEffects(t, got, err, Effect{"-", "user bob", closes + login.CheckUser(nil, "bob").Description})
+}
+
+func TestPreviewWarnsOfLockedOutTools(t *testing.T) {
+	for _, rest := range []string{"http: yes", "role: route-container"} {
+		got, err := disconnects(t, load(t, listener("a", 1, "")), load(t, listener("a", 1, rest)))
+		wantEffects(t, got, err, Effect{"-", "local tools", "sluice stat and sluice manage no longer work without a login: no listener accepts anonymous clients"})
+	}
+}
+
+func TestSetFindsEntitiesByName(t *testing.T) {
+	s := NewSet(func(v *thing) *config.Position { return &v.Pos }, func(v *thing) string { return v.Name })
+	made := s.Make(thing{Name: "a"})
+	id, found := s.Named("a")
+	if _, other := s.Named("b"); id != made.ID || !found || other || s.Len() != 1 {
+		t.Errorf("a has the number %d (%t), b is found: %t, and there are %d entities", id, found, other, s.Len())
+	}
+}

@@ -16,7 +16,7 @@ import (
 
 func wantEqual[T any](t *testing.T, what string, got, want T) {
 	t.Helper()
-	if diff := cmp.Diff(want, got, cmp.AllowUnexported(cfr{}, cfm{}, inquiryFields{}, version{})); diff != "" {
+	if diff := cmp.Diff(want, got, cmp.AllowUnexported(cfr{}, cfm{}, inquiryFields{}, version{}, LSU{}, MAU{})); diff != "" {
 		t.Errorf("%s (-want +got):\n%s", what, diff)
 	}
 }

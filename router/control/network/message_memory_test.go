@@ -29,8 +29,8 @@ func addressList(keys int) *mesh.Message {
 func limitMemory(t *testing.T, m *messageMemory) (used func() int, exhaust func()) {
 	ledger, pool := newLedger(1 << 30)
 	m.budget = ledger.Routing()
-	before := pool.Free()
-	used = func() int { return int(before - pool.Free()) }
+	before := pool.Charged()
+	used = func() int { return int(pool.Charged() - before) }
 	return used, func() {
 		if !m.take(m.budget.Limit() - int64(used())) {
 			t.Fatal("the budget is not available")

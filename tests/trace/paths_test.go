@@ -15,6 +15,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/raw"
 )
 
 var updatePaths = flag.Bool("trace.update", false, "rewrite the expected paths in testdata")
@@ -206,5 +207,26 @@ func TestPathsShowRoundTripTimes(t *testing.T) {
 		if got := c.trace(to("all/x")).JSON; !regexp.MustCompile(`"rttMs":2\d\b`).MatchString(got) {
 			t.Errorf("want about 20 ms in %s", got)
 		}
+	})
+}
+
+func TestPathsThatEndEarly(t *testing.T) {
+	comparePaths(t, func(t *testing.T, l *pathLog) {
+		o := bubble.Options{Addresses: append([]config.Address{{Prefix: "spare", Fallback: true}, {Prefix: "jobs", WorkQueue: true}}, rules.Addresses...)}
+		o.Exchanges = []config.Exchange{{Name: "x", Address: "x", MatchMethod: "amqp"}}
+		o.Bindings = []config.Binding{{Exchange: "x", Key: "picky", NextHop: "all/picky"}, {Exchange: "x", Key: "back", NextHop: "x"}}
+		a := bubble.New(t, o)
+		receive(t, a, "picky", "all/picky", "JMSType = 'wanted'", 1)
+		receive(t, a, "regular", "spare/x", "", 1)
+		receive(t, a, "fallback", "spare/x", "", 1, "qd.fallback")
+		dial(t, a, "sender").MustSession().MustSender("nobody", raw.SenderOptions{})
+		l.add("A topic has no subscription.", a, "news/a")
+		l.add("A sender waits for a receiver.", a, "nobody")
+		l.add("An anonymous sender does not wait.", a, "nothing", "anonymous", true)
+		l.add("A job of an anonymous sender waits.", a, "jobs/x", "anonymous", true)
+		l.add("The selector matches the given message.", a, "all/picky", "message", withSubject("wanted"))
+		l.add("The selector behind a binding does not match.", a, "x", "message", withSubject("picky"))
+		l.add("A binding leads back to its exchange.", a, "x", "message", withSubject("back"))
+		l.add("The fallback is not needed.", a, "spare/x")
 	})
 }

@@ -454,7 +454,7 @@ func TestMemoryComesBack(t *testing.T) {
 	b.WaitMetric("sluice_links", "all links", func(v float64) bool { return v >= float64(1000*links) })
 	want := float64(burst << 20)
 	if harness.Portable {
-		want *= 0.95 // a full window holds slightly less there
+		want *= 0.95 // there, a stopped connection settles at 0.98 to 1.02 MiB
 	}
 	b.WaitMetric(`sluice_stage_bytes{stage="session"}`, "a MiB of each", func(v float64) bool { return v > want })
 	held, rss := b.Metric("sluice_buffer_bytes"), b.RSS()

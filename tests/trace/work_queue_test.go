@@ -60,13 +60,12 @@ func TestPausedJobs(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		for range 5 { // the first pause lasts a second
-			time.Sleep(100 * time.Millisecond)
-			for len(ids) > 0 {
-				worker.Settle(<-ids, messaging.Modified(true, false, nil))
-			}
+		failed := []amqp.DeliveryNumber{<-ids, <-ids, <-ids}
+		time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(1100 * time.Millisecond))) // the first pause ends at the next full second
+		for _, id := range failed {
+			worker.Settle(id, messaging.Modified(true, false, nil))
 		}
-		synctest.Wait()
+		time.Sleep(100 * time.Millisecond)
 		r := newCourier(t, m.Router("E")).trace(to("jobs"))
 		r.want(t, "delivered", "1 receiver", true)
 		r.contains(t, "3 paused, 3 waiting")

@@ -64,9 +64,9 @@ func (l *pathLog) add(why string, at *bubble.Router, address string, options ...
 	if err := json.Unmarshal([]byte(newCourier(l.t, at).trace(body).JSON), &r); err != nil {
 		l.t.Fatal(err)
 	}
-	fmt.Fprintf(l, "# %s\n", why)
+	_, _ = fmt.Fprintf(l, "# %s\n", why)
 	r.Path.write(&l.Builder, "")
-	fmt.Fprintln(l)
+	_, _ = fmt.Fprintln(l)
 }
 
 func comparePaths(t *testing.T, scenario func(*testing.T, *pathLog)) {

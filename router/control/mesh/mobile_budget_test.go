@@ -106,3 +106,15 @@ func TestWaitingKeysAreReported(t *testing.T) {
 	e.cfg.MaxAddresses, e.cfg.MaxMessage = 2, envelopeSize+100
 	wantEqual(t, "other limits", []string{e.localLimit(), e.remoteLimit(e.routers["B"])}, []string{"100 bytes of addresses", "16000000 addresses of all other routers"})
 }
+
+func TestOmittedKeysOfALostRouterAreNotReported(t *testing.T) {
+	p := newPlayer(t, "MAU")
+	p.run("new id=A addresses=1; up link=1; hello id=B seen=A; lsu id=B peers=A:1 exist=M0b,M0c")
+	p.run("local-add key=M0a; local-add key=M0s treatment=0; wait 100ms")
+	summary := omitted.Group{Kind: omitted.LocalSummaries, Count: 1, Limit: "1 addresses"}
+	wantEqual(t, "with B", p.engine.Omitted(), []omitted.Group{
+		summary, {Kind: omitted.RemoteAddresses, Count: 1, Limit: "1 addresses of one router", Router: "B"},
+	})
+	p.run("down link=1; wait 100ms")
+	wantEqual(t, "without B", p.engine.Omitted(), []omitted.Group{summary})
+}

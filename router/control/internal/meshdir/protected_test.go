@@ -17,6 +17,17 @@ func TestProtectedKnowsOnlyItsDirectories(t *testing.T) {
 	}
 }
 
+func TestProtectedFollowsSymbolicLinks(t *testing.T) {
+	dir, link := t.TempDir(), filepath.Join(t.TempDir(), "mesh")
+	Protect(dir)
+	if err := os.Symlink(dir, link); err != nil {
+		t.Skip(err)
+	}
+	if !Protected(link) {
+		t.Error("the directory is not protected under the name of a link")
+	}
+}
+
 func TestDanglingAbsoluteLinkIsRechecked(t *testing.T) {
 	dir, link := t.TempDir(), filepath.Join(t.TempDir(), "log")
 	Protect(dir)

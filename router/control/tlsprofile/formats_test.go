@@ -133,7 +133,7 @@ func TestBinaryFormats(t *testing.T) {
 		got, _ := binaryFormat([]byte(data))
 		wantEqual(t, fmt.Sprintf("%q", data), got, want)
 	}
-	wantEqual(t, "escapes", escapeBytes("a\tä"), `a\09\C3\A4`)
+	wantEqual(t, "escapes", escapeBytes("a b~\tä"), `a b~\09\C3\A4`)
 }
 
 func TestSelfIssued(t *testing.T) {

@@ -62,6 +62,7 @@ func TestWhatASiteReports(t *testing.T) {
 	for _, c := range s.Certificates() {
 		valid := c.NotBefore.Before(c.NotAfter) && !c.NotBefore.IsZero()
 		seen = append(seen, fmt.Sprintf("%s automatic=%v overdue=%v valid=%v", c.Profile, c.Automatic, c.Overdue, valid))
+		equal(t, "file of the certificate", filepath.Base(c.File), enroll.CertFile)
 	}
 	equal(t, "own certificates", seen, []string{"mesh automatic=true overdue=false valid=true"})
 	equal(t, "loaded certificates", s.LoadedCertificates(), p.Inventory())

@@ -41,6 +41,21 @@ func TestClaims_Timeouts(t *testing.T) {
 	}
 }
 
+func TestClaims_OfADepartedEdgeAreForgotten(t *testing.T) {
+	for _, tenant := range []string{"", "acme/"} {
+		table, now := new(Table), time.Now()
+		e := table.EdgeConnected("E", tenant, false)
+		e.Learn(autoLinkKey("q"), true, anySource)
+		e.Close()
+		if table.SweepAutoLinks(now); !table.AutoLinked(tenant + "q") {
+			t.Errorf("%sq is forgotten at once", tenant)
+		}
+		if table.SweepAutoLinks(now.Add(absentTimeout)); table.AutoLinked(tenant + "q") {
+			t.Errorf("%sq is still known after %v", tenant, absentTimeout)
+		}
+	}
+}
+
 // An edge router that tells of too much affects only its tenant, and loses nothing.
 func TestClaims_EdgeIsBounded(t *testing.T) {
 	table := new(Table)

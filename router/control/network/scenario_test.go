@@ -324,6 +324,34 @@ func TestConfirmWaitsForInteriorRouters(t *testing.T) {
 	equal(t, "inquiries that are left", len(s.inquiries), 0)
 }
 
+// A router that does not answer confirmation requests must at least get the addresses ahead of the clients' messages.
+func TestConfirmedReleasesAllClientsAfterTheAddresses(t *testing.T) {
+	s := newScenario(t)
+	_, b := s.connect(1, nil)
+	var sent []uint64
+	client := func() { sent = append(sent, b.sent) }
+	s.confirmations.open[1] = []func(){client, client}
+	s.send(mesh.Send{Link: 1, Message: addressList(1)})
+	s.confirmed(mesh.Confirmed{Number: 1})
+	equal(t, "address lists sent when each client is released", sent, []uint64{1, 1})
+}
+
+func TestMessagesThatSpreadOnwardWaitForAllRouters(t *testing.T) {
+	s := newScenario(t)
+	var answers []func()
+	edge := &links.Side{Confirm: func(f func()) { answers = append(answers, f) }}
+	s.cfg.Edges = func() []*links.Side { return []*links.Side{edge} }
+	done := 0
+	s.confirmations.number, s.confirmations.open[1] = 1, []func(){func() { done++ }}
+	s.confirmed(mesh.Confirmed{Number: 1, Onward: true})
+	s.round()
+	equal(t, "calls before the edge router answers", done, 0)
+	for _, answer := range answers {
+		answer()
+	}
+	equal(t, "calls after its answer", done, 1)
+}
+
 func TestNoticesAreLogged(t *testing.T) {
 	for _, c := range []struct {
 		notice mesh.Notice

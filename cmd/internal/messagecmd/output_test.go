@@ -95,6 +95,7 @@ func TestBodyOfEachKind(t *testing.T) {
 		{goamqp.Message{Data: [][]byte{[]byte("ab"), []byte("c")}}, "abc", "abc", 3},
 		{goamqp.Message{Value: []byte("ab")}, "ab", "ab", 2},
 		{goamqp.Message{Value: int32(7)}, "7", "7", 0},
+		{goamqp.Message{Sequence: [][]any{{"a", "b"}}}, "[[a b]]", `["a", "b"]`, 0},
 		{goamqp.Message{Sequence: [][]any{{"a"}, {"b"}}}, "[[a] [b]]", `["a", "b"]`, 0},
 	} {
 		if text, tapped, size := bodyText(&c.m), tappedBody(&c.m), bodySize(&c.m); text != c.text || tapped != c.tapped || size != c.size {

@@ -198,7 +198,7 @@ func TestHowFarAResubmissionCame(t *testing.T) {
 		"3 messages settled, but only 1 accepted" + first + "; 1 more was sent, and may have been processed",
 		"Accepted before that: 1 message; 1 more may have been processed" + first,
 	}
-	if diff := cmp.Diff(want, []string{s.progress(), s.resubmitted()}); diff != "" || s.failure != context.Canceled {
+	if diff := cmp.Diff(want, []string{s.progress(), s.beforeError()}); diff != "" || s.failure != context.Canceled {
 		t.Errorf("failure %v (-want +got):\n%s", s.failure, diff)
 	}
 }

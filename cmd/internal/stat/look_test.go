@@ -437,3 +437,12 @@ func TestMemoryListsTheHeaviestConnections(t *testing.T) {
 		}
 	}
 }
+
+func TestStuck_ShowsNoInternalAddress(t *testing.T) {
+	a := sluice()
+	l := stages(link9, 2048, 0, 2<<20, 600<<10, "credit", "B", uint32(12))
+	a.Tables["router.link"] = rows(like(l, "owningAddr", "M0orders", waitsForAddress, "L_edge/$sluice.1/link/7"))
+	if got := shownBy(t, Options{View: Stuck, Wide: true}, a); strings.Contains(got, "$sluice") || !strings.Contains(got, "orders") {
+		t.Errorf("want the link's own address in\n%s", got)
+	}
+}

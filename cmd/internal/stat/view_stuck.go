@@ -3,8 +3,10 @@ package stat
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"sluice/cmd/internal/management"
+	"sluice/router/address"
 )
 
 // Stuck are the links that wait for something: what each of the three stages
@@ -22,7 +24,7 @@ var Stuck = &View{
 		of(text, "peer", peerContainer).cut(10),
 		of(text, "dir", "linkDir"),
 		made(text, "address", func(r *Record) any {
-			if s := r.text(waitsForAddress); s != "" {
+			if s := r.text(waitsForAddress); s != "" && !isInternal(s) {
 				return words(split(s).address)
 			}
 			return words(split(r.text("owningAddr")).address)
@@ -66,6 +68,12 @@ func window(r *Record) any {
 		return n
 	}
 	return nil
+}
+
+// isInternal reports whether a key is that of an address which the router has made for its own use, such as the one at
+// which an edge router's anonymous messages wait. Its name would mean nothing to a user.
+func isInternal(key string) bool {
+	return address.Class(key[0]) == address.Local && strings.Contains(key, address.Protocol+"/")
 }
 
 // waitsForAddress is the attribute with the address of what a link waits with, and

@@ -9,7 +9,6 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/control/management"
-	"sluice/router/internal/addressing/reserved"
 )
 
 // Link looks at a link.
@@ -49,10 +48,6 @@ func (st *State) Link(id uint64) (v management.Link, ok bool) {
 		}
 	default:
 		v.WaitsForAddress, v.WaitsForPeer = key, st.whom(&k, key, (*Connection).name)
-	}
-	if name, parsed := address.ParseKey(v.WaitsForAddress); parsed && name.Class == address.Local {
-		name.Text = reserved.PublicText(name) // the name of a stand-in means nothing to a user
-		v.WaitsForAddress = name.Key()
 	}
 	return v, ok
 }

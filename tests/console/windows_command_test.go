@@ -24,6 +24,7 @@ func TestCommandsOnWindows(t *testing.T) {
 		{"Windows NT 10.0", `close 5 --edge 'a&b'`, `close 5 --edge ?`},
 		{"Windows NT 10.0", `close 5 --edge 'it'\''s&b' -a`, `close 5 --edge ? -a`},
 		{"Windows NT 10.0", `close 5 --edge $'a\x0a&b'`, `close 5 --edge ?`},
+		{"Windows NT 10.0", `links 'a&b' --router 'c&d'`, `links ? --router ?`},
 		{"Windows NT 10.0", `close 5 --edge %PATH%`, `close 5 --edge ?PATH?`},
 		{"Windows NT 10.0", `close 5 --edge "it's&b"`, `close 5 --edge "it's&b"`},
 	} {

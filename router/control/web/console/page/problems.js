@@ -15,7 +15,7 @@ const ABOUT_ADDRESS = ["stuck-receiver", "no-receivers", "full-address", "slow-s
  * cmd.exe ignores, and leaves percent signs unquoted. Both become "?", as the unsafe characters do in a Windows router's commands.
  * @param {string | undefined} command
  */
-const localCommand = (command) => (globalThis.navigator?.userAgent.includes("Windows") ? command?.replace(/\$?'.*'|%/gs, "?") : command);
+const localCommand = (command) => (globalThis.navigator?.userAgent.includes("Windows") ? command?.replace(/\$?(?:'[^']*'|\\')+|%/g, "?") : command);
 
 /**
  * Adds the router, the address and the connection that a problem concerns.

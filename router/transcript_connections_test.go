@@ -37,6 +37,7 @@ listener:
 		c := s.dial("c", "5672").open(amqptest.Open("c"))
 		s.step("an anonymous client")
 		p := s.dial("wrong", "5673").logIn("alice", "b")
+		time.Sleep(time.Second) // in some schedules, the router lingers that long for the client's close
 		s.step("a wrong password")
 		p.Drop()
 		p = s.dial("shy", "5673")

@@ -92,10 +92,12 @@ func TestWorkQueue(t *testing.T) {
 	checkFit(t, b, "work-queue")
 	b.Click("failed")
 	b.WaitFor("Dead-letter address\nnone")
-	for view, text := range map[string]string{"Overview": "Busiest addresses", "Links": "image-worker", "Connections": "image-worker", "Configuration": "ledger"} {
-		b.Click(view)
-		b.WaitFor(text)
-		checkFit(t, b, view)
+	for _, view := range []struct{ name, text string }{ // no view's text is on the view before it
+		{"Links", "image-worker"}, {"Overview", "Busiest addresses"}, {"Connections", "image-worker"}, {"Configuration", "ledger"},
+	} {
+		b.Click(view.name)
+		b.WaitFor(view.text)
+		checkFit(t, b, view.name)
 	}
 	browser.Evaluate[string](b, `location.hash = "#/trace/jobs%2Fimages"`)
 	b.WaitFor("address jobs/images work queue, retries for 5m0s", "address failed dead letters")

@@ -50,6 +50,9 @@ func TestConfigurationTranscript(t *testing.T) { checkTranscript(t, "configurati
 // on that site's directory, a line "% ..." is described at operator.do, and a line "## ..." is a comment. All other lines are
 // the expected output, in which "2>" marks standard error.
 func checkTranscript(t *testing.T, name string) {
+	if filepath.Separator != '/' {
+		t.Skip("the transcripts have Unix paths")
+	}
 	if err := checkClock(time.Now()); err != nil {
 		t.Skip(err)
 	}

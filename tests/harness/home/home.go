@@ -31,6 +31,7 @@ func isolate() string {
 	if dir, err := os.UserConfigDir(); err == nil {
 		keep("GOENV", filepath.Join(dir, "go", "env"))
 	}
+	_, _ = os.Unsetenv("SLUICE_URL"), os.Unsetenv("SLUICE_CONTEXT") // they would lead a test's commands to the developer's routers
 	dir := filepath.Join(os.TempDir(), "sluice-home-"+rand.Text())
 	apply(dir, func(name, value string) { _ = os.Setenv(name, value) })
 	return dir

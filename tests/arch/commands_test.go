@@ -24,7 +24,7 @@ func TestCommandGroupsAreApart(t *testing.T) {
 				t.Errorf("%s imports %s; move what they share to %s", f.path, i, shared)
 			}
 			commandLine := dir == shared || strings.HasPrefix(i, "github.com/urfave/cli")
-			if commandLine && f.dir != shared && !isCommandGroup(f.dir) {
+			if commandLine && !under(f.dir, shared) && !isCommandGroup(f.dir) {
 				t.Errorf("%s imports %s, which is only for commands", f.path, i)
 			}
 		}

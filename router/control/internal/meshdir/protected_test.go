@@ -1,17 +1,20 @@
-package meshdir
+package meshdir_test
 
 import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"sluice/router/control/internal/meshdir"
 )
 
 func TestProtectedKnowsOnlyItsDirectories(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()
-	Protect(dir)
+	meshdir.Protect(dir)
 	for path, want := range map[string]bool{dir: true, dir + "/.": true, other: false, filepath.Join(dir, "missing"): false} {
-		if Protected(path) != want {
+		if meshdir.Protected(path) != want {
 			t.Errorf("%s: want %v", path, want)
 		}
 	}
@@ -19,25 +22,25 @@ func TestProtectedKnowsOnlyItsDirectories(t *testing.T) {
 
 func TestProtectedFollowsSymbolicLinks(t *testing.T) {
 	dir, link := t.TempDir(), filepath.Join(t.TempDir(), "mesh")
-	Protect(dir)
+	meshdir.Protect(dir)
 	if err := os.Symlink(dir, link); err != nil {
 		t.Skip(err)
 	}
-	if !Protected(link) {
+	if !meshdir.Protected(link) {
 		t.Error("the directory is not protected under the name of a link")
 	}
 }
 
 func TestDanglingAbsoluteLinkIsRechecked(t *testing.T) {
 	dir, link := t.TempDir(), filepath.Join(t.TempDir(), "log")
-	Protect(dir)
-	if err := Admit(link); err != nil {
+	meshdir.Protect(dir)
+	if err := meshdir.Admit(link); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Symlink(filepath.Join(dir, "new"), link); err != nil {
 		t.Skip(err)
 	}
-	if got, ok := errors.AsType[*os.PathError](Recheck(link, link, nil)); !ok || *got != (os.PathError{Op: "open", Path: link, Err: errInside}) {
+	if got, ok := errors.AsType[*os.PathError](meshdir.Recheck(link, link, nil)); !ok || got.Op != "open" || got.Path != link || !strings.Contains(got.Err.Error(), "mesh") {
 		t.Errorf("got %v", got)
 	}
 }

@@ -54,6 +54,10 @@ func blocks(text string) (list []block) {
 func TestLinks(t *testing.T) {
 	texts := pages(t)
 	link := regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	headings := make(map[string][]string)
+	for page, text := range texts {
+		headings[page] = anchors(text)
+	}
 	for page, text := range texts {
 		for _, m := range link.FindAllStringSubmatch(fenced.ReplaceAllString(text, ""), -1) {
 			if strings.Contains(m[1], "://") {
@@ -66,8 +70,8 @@ func TestLinks(t *testing.T) {
 			}
 			if _, err := os.Stat(to); err != nil {
 				t.Errorf("%s: %s leads nowhere", page, m[1])
-			} else if heading != "" && !slices.Contains(anchors(texts[to]), heading) {
-				t.Errorf("%s: %s has no heading %s, but %v", page, to, heading, anchors(texts[to]))
+			} else if heading != "" && !slices.Contains(headings[to], heading) {
+				t.Errorf("%s: %s has no heading %s, but %v", page, to, heading, headings[to])
 			}
 		}
 	}

@@ -8,10 +8,12 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
 	"sluice/router/control/schema"
+	"sluice/tests/harness/slow"
 )
 
 // A router starts with whatever "sluice check" accepts: what keeps it from that is a mistake in the file, at the line of the attribute.
 func TestRoutersStartWithWhatIsChecked(t *testing.T) {
+	slow.Test(t)
 	t.Chdir(t.TempDir()) // for log files
 	const interior = "router {\nmode: interior\nid: R\n}\n"
 	for kind, text := range map[string]string{

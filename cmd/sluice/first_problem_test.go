@@ -23,6 +23,7 @@ import (
 	"sluice/cmd/internal/client"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // An incident happens to the work queue "jobs" while a producer sends ten jobs a second.
@@ -105,6 +106,7 @@ func healthyWorker(p *plant) { p.work(0, false) }
 
 // The first problem is the root cause, and "sluice stat", the console and "sluice send" name the same one.
 func TestFirstProblem(t *testing.T) {
+	slow.Matrix(t, 6)
 	startSignalHandling()
 	for _, i := range incidents {
 		for topology, want := range map[string]string{"one router": i.single, "mesh": i.mesh} {
@@ -113,6 +115,7 @@ func TestFirstProblem(t *testing.T) {
 					continue
 				}
 				t.Run(fmt.Sprint(i.name, "/", topology, "/", size), func(t *testing.T) {
+					slow.Cell(t)
 					var reports map[string]json.RawMessage
 					synctest.Test(t, func(t *testing.T) { reports = i.run(t, topology == "mesh", size, want) })
 					wantFirstInConsole(t, reports, want)

@@ -81,6 +81,7 @@ func TestProblems_WorkersFallBehind(t *testing.T) {
 
 // Between two jobs, a worker far from the backlog has credit for a round trip. That does not mean that it has caught up.
 func TestProblems_DistantWorkersFallBehind(t *testing.T) {
+	slow.Test(t)
 	slow.UnderRace(t)
 	const ms, tick = time.Millisecond, 10 * time.Millisecond
 	loads := []struct {

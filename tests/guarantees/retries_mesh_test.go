@@ -15,6 +15,7 @@ import (
 
 // A failed job gets to every worker, although the routers whose workers have refused it have credit to spare.
 func TestRetries_WorkersAtManyRouters(t *testing.T) {
+	slow.Matrix(t, 3)
 	scenarios := map[string]func(*fixture){
 		"Poison": poisonJobsVisitEveryRouter(1, false), "Several": poisonJobsVisitEveryRouter(12, false),
 		"Traffic": poisonJobsVisitEveryRouter(1, true), "OneHealthy": jobFindsTheHealthyRouter(deliveryFailed),

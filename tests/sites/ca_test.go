@@ -11,12 +11,14 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 
 	"sluice/router/control/enroll"
+	"sluice/tests/harness/slow"
 )
 
 // discovering is an edit that has a site connect to the others, too.
 var discovering = []string{"sslProfile: m}]", "sslProfile: m, discoverSites: true}]"}
 
 func TestTrafficSurvivesMoveRetirementAndRotation(t *testing.T) {
+	slow.Test(t)
 	withMesh(t, func(m *mesh) {
 		session := func(name, role string) *goamqp.Session {
 			m.ok(m.join(m.invite(name, role, "paris")))

@@ -86,6 +86,7 @@ func TestNewAddress(t *testing.T) {
 
 // Whatever happens to connections and routers, in the end all agree with the truth, and nothing is left of the dead.
 func TestRandomCutsAndRestarts(t *testing.T) {
+	slow.Test(t)
 	seeds := 12
 	if testing.Short() {
 		seeds = 3

@@ -85,7 +85,7 @@ func playScene(t *testing.T, play func(s *scene)) {
 		play(s)
 		got = strings.ReplaceAll(s.text.String(), dir, "DIR")
 	})
-	got = variableText.ReplaceAllString(got, "$1$2$3$4…")
+	got = variableText.ReplaceAllString(got, "$1$2$3$4$5…")
 	got = strings.ReplaceAll(got, "for=… user=anonymous", "for=…") // of connections that never opened
 	file := filepath.Join("testdata", "transcripts", strings.TrimPrefix(t.Name(), "TestTranscript")+".txt")
 	if *updateTranscripts {
@@ -99,7 +99,7 @@ func playScene(t *testing.T, play func(s *scene)) {
 }
 
 // variableText matches generated names, byte counts, durations, local times and the IDs of transactions.
-var variableText = regexp.MustCompile(`(temp\.|qdlink\.)[\w+-]{8,}|(bytes(?:In|Out)=)\d+|(for=|expires=)\S+|(transactional-state\[)0x\w+`)
+var variableText = regexp.MustCompile(`(temp\.|qdlink\.)[\w+-]{8,}|(bytes(?:In|Out)=)\d+|(for=|expires=)\S+|(transactional-state\[)0x\w+|(link=anonymous-)\d+`)
 
 func (s *scene) load(text string) *config.Config {
 	s.t.Helper()

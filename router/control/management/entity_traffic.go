@@ -69,14 +69,14 @@ var trafficGetters = getters[traffic.Address]{
 }
 
 func pausedJobs(a *traffic.Address) any {
-	if a.WorkQueue == nil {
-		return uint32(0)
+	if w := traffic.WorkQueueOf(a); w != nil {
+		return uint32(w.Paused)
 	}
-	return uint32(a.WorkQueue.Paused)
+	return uint32(0)
 }
 
 func workQueueSettings(a *traffic.Address) any {
-	w := a.WorkQueue
+	w := traffic.WorkQueueOf(a)
 	if w == nil {
 		return nil
 	}

@@ -50,8 +50,14 @@ type Address struct {
 
 	Balance     links.BalanceCounts
 	LastFailure *links.Failure // of a receiver here; nil for none
-	WorkQueue   *WorkQueue     // nil unless the address is a work queue
+	workQueue   *WorkQueue     // unexported, because public signatures lead to Address
 }
+
+// WorkQueueOf returns the description of a work queue, or nil for another address.
+func WorkQueueOf(a *Address) *WorkQueue { return a.workQueue }
+
+// SetWorkQueue sets the result of [WorkQueueOf].
+func SetWorkQueue(a *Address, w *WorkQueue) { a.workQueue = w }
 
 // A WorkQueue has the settings of a work queue at one router, and the number of its paused jobs.
 type WorkQueue struct {

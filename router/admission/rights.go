@@ -135,6 +135,8 @@ func (g *guard) astray(r *links.Receiver, d *links.Delivery) bool {
 	return refusal != nil
 }
 
+const forgedUserID = "its user-id names another user"
+
 // impersonates tells whether a message names another user.
 func (g *guard) impersonates(d *links.Delivery) bool {
 	return !d.NamesOnly(func(user []byte) bool { return g.of.checkUserID(user, false) == nil })
@@ -142,7 +144,7 @@ func (g *guard) impersonates(d *links.Delivery) bool {
 
 // unmasks refuses a message that does.
 func (g *guard) unmasks(r *links.Receiver, d *links.Delivery) bool {
-	g.of.logForbidden(r.Info().Address, "its user-id names another user")
+	g.of.logForbidden(r.Info().Address, forgedUserID)
 	r.Drop(d, messaging.Rejected(g.of.checkUserID(nil, false)))
 	return true
 }
@@ -153,7 +155,7 @@ type routedGuard struct{ of *Connection }
 func (g routedGuard) ChecksUserID() bool { return g.of.checkUserID(nil, true) != nil }
 
 func (g routedGuard) CheckUserID(to string, id []byte, unreadable error) *amqp.Error {
-	why := "its user-id names another user"
+	why := forgedUserID
 	if unreadable != nil {
 		id, why = nil, "its user-id cannot be checked: "+amqp.Text(unreadable)
 	} else if len(id) == 0 {

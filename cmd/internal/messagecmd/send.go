@@ -315,7 +315,7 @@ func (s *sending) progress() string {
 	return text
 }
 
-// beforeError says what became of the messages before an error, so that the user can continue without duplicates.
+// beforeError reports how many messages were sent or accepted before an error, so that the user can continue without duplicates.
 func (s *sending) beforeError() string {
 	if s.presettled {
 		return "Sent before that: " + command.Plural(s.outcomes[outcomePresettled], "message")
@@ -355,7 +355,7 @@ func (s *sending) verdict(ctx context.Context, err error) error {
 		return command.Messagesf("no progress for %v: %s", s.timeout, text)
 	case ctx.Err() != nil && err != nil:
 		return command.Messagesf("interrupted: %s", s.progress())
-	case err != nil && (s.template.resubmit || s.outcomes[outcomeAccepted] > 0):
+	case err != nil && (s.template.resubmit || s.outcomes[outcomeAccepted]+s.outcomes[outcomePresettled]+s.outcomes[outcomeUnknown] > 0):
 		return fmt.Errorf("%w. %s", command.Failure(err, s.address), s.beforeError())
 	case err != nil:
 		return command.Failure(err, s.address)

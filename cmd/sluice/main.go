@@ -150,7 +150,7 @@ func usageError(c *cli.Context, err error, _ bool) error {
 		for _, f := range flagsOf(c) {
 			known = append(known, f.Names()...)
 		}
-		if near := schema.Nearest(name, known); near != "" && (len(name) > 1 || strings.EqualFold(name, near)) { // all letters are near each other
+		if near := schema.Nearest(name, known); near != "" && (len(name) > 1 || strings.EqualFold(name, near)) { // any two one-letter names differ by one edit
 			return command.Usagef("unknown option %s; did you mean %s?", dashes(name), dashes(near))
 		}
 		return command.Usagef("unknown option %s; see \"%s --help\"", dashes(name), commandLine(c))

@@ -12,7 +12,7 @@ const ABOUT_ADDRESS = ["stuck-receiver", "no-receivers", "full-address", "slow-s
 
 /**
  * Makes a suggested command safe to paste on Windows. A Unix router puts names that peers have chosen in single quotes, which
- * cmd.exe ignores, and leaves percent signs unquoted. Both become "?", as the unsafe characters do in a Windows router's commands.
+ * cmd.exe ignores, and leaves percent signs unquoted. Each quoted name and each percent sign becomes "?", as in a Windows router's commands.
  * @param {string | undefined} command
  */
 const localCommand = (command) => (globalThis.navigator?.userAgent.includes("Windows") ? command?.replace(/\$?(?:'[^']*'|\\')+|%/g, "?") : command);

@@ -40,7 +40,7 @@ type spec struct {
 	Replicas   int
 	Selector   any
 	Template   struct {
-		Metadata struct{ Labels map[string]string }
+		Metadata struct{ Labels, Annotations map[string]string }
 		Spec     podSpec
 	}
 	Ports []struct {

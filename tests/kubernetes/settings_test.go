@@ -22,6 +22,23 @@ func TestCustomValuesTakeEffect(t *testing.T) {
 	}
 }
 
+func TestPodsRestartForNewSettingsOnly(t *testing.T) {
+	const base = "edge: {replicas: 1}\n"
+	before := render(t, base)
+	for change, restarts := range map[string]bool{
+		"mesh: {connector: {cost: 5}}": true,
+		"replicas: 5":                  false,
+	} {
+		after := render(t, base+change)
+		for _, name := range []string{"StatefulSet sluice", "Deployment sluice-edge"} {
+			checksum := func(o objects) string { return o[name].Spec.Template.Metadata.Annotations["checksum/config"] }
+			if got := checksum(before) != checksum(after); got != restarts {
+				t.Errorf("%s: the pods of %s restart: %v, want %v", change, name, got, restarts)
+			}
+		}
+	}
+}
+
 func TestRefusedValues(t *testing.T) {
 	const join = "mesh:\n  join: {secretName: s, clients: true}\n  peers: {paris: {host: h}}\n"
 	file := filepath.Join(t.TempDir(), "values.yaml")

@@ -6,6 +6,9 @@ the text whose changes restart the pod; and resources.
 {{- $v := .root.Values -}}
 {{- $name := include "sluice.name" .root -}}
 {{- $tokens := include "sluice.tokens" .root -}}
+{{- /* The connectors are not part of config, because their number changes with maxReplicas. Their attributes still count. */ -}}
+{{- $config := .config -}}
+{{- with $v.mesh.connector }}{{ $config = print $config (toYaml .) }}{{ end -}}
 metadata:
   labels:
     {{- include "sluice.selector" .root | nindent 4 }}
@@ -14,7 +17,7 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
   annotations:
-    checksum/config: {{ sha256sum .config }}
+    checksum/config: {{ sha256sum $config }}
     {{- with $v.podAnnotations }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

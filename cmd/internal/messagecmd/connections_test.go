@@ -187,7 +187,7 @@ func TestOnlySomeRefusalsAreTemporary(t *testing.T) {
 }
 
 func TestReasonsForAReturnedMessage(t *testing.T) {
-	const returned = "not accepted, but returned (modified)"
+	const returned = "returned (modified)"
 	for want, state := range map[string]*goamqp.StateModified{
 		returned: {},
 		returned + "; a receiver may already have processed it (delivery-failed)": {DeliveryFailed: true},

@@ -229,7 +229,7 @@ func outcomeOf(state goamqp.DeliveryState) (name, why string) {
 	case *goamqp.StateReleased:
 		return outcomeReleased, "released, because the address has no receiver, or the receiver gave it back"
 	case *goamqp.StateModified:
-		why = "not accepted, but returned (modified)"
+		why = "returned (modified)"
 		if o.DeliveryFailed {
 			why += "; a receiver may already have processed it (delivery-failed)"
 		}

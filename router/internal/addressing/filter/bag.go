@@ -20,9 +20,9 @@ type bag[V comparable] struct {
 func (b bag[V]) with(v V) bag[V]    { return b.add(v, 0) }
 func (b bag[V]) without(v V) bag[V] { return b.remove(v, 0) }
 
-// replace returns b with next in place of old. If old is zero it only adds, and
-// if next is zero it only removes.
-func (b bag[V]) replace(old, next V) bag[V] {
+// replaceIn returns b with next in place of old. If old is zero it only adds, and if next is zero it only removes. It is
+// not a method, because Go compiles every method of a generic type again in each package that can reach the type.
+func replaceIn[V comparable](b bag[V], old, next V) bag[V] {
 	var zero V
 	if old != zero {
 		b = b.without(old)

@@ -79,7 +79,7 @@ func (gs groupSet) replace(old, next *group) groupSet {
 	}
 	oldIndex := s.indexOf(g.field.field, g.field.value.bytes)
 	nextIndex := oldIndex.replace(old, next)
-	s.indexes = s.indexes.replace(oldIndex, nextIndex)
+	s.indexes = replaceIn(s.indexes, oldIndex, nextIndex)
 	s.byField = s.byField.replace(fieldHash(g.field.field, g.field.value.bytes), oldIndex, nextIndex)
 	return groupSet{s}
 }

@@ -23,9 +23,9 @@ func (t *trie[V]) get(hash uint64) bag[V] {
 	return t.values
 }
 
-// replace applies bag.replace to the values under hash.
+// replace applies replaceIn to the values under hash.
 func (t *trie[V]) replace(hash uint64, old, next V) *trie[V] {
-	return t.put(hash, t.get(hash).replace(old, next), 0)
+	return t.put(hash, replaceIn(t.get(hash), old, next), 0)
 }
 
 func (t *trie[V]) put(hash uint64, values bag[V], shift int) *trie[V] {

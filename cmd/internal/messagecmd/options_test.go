@@ -92,6 +92,20 @@ func TestGroupSequenceRange(t *testing.T) {
 	}
 }
 
+func TestTextOptionsNeedUTF8(t *testing.T) {
+	const remedy = " is not valid UTF-8; convert the text, for example with iconv"
+	for line, want := range map[string]string{
+		"--subject café --property a=café":    "ok",
+		"--user-id caf\xe9":                   "ok", // binary in AMQP
+		"--subject caf\xe9":                   `2: --subject "caf\xe9"` + remedy,
+		"--property a=b --property c=caf\xe9": `2: --property "c=caf\xe9"` + remedy,
+	} {
+		if _, err := standardProperties(commandtest.Parse(t, Send(), line)); commandtest.ExitOf(err) != want {
+			t.Errorf("%q: got %s, want %s", line, commandtest.ExitOf(err), want)
+		}
+	}
+}
+
 func TestHeaderOptions(t *testing.T) {
 	for line, want := range map[string]*goamqp.MessageHeader{
 		"":             nil,

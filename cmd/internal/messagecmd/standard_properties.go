@@ -1,8 +1,12 @@
 package messagecmd
 
 import (
+	"maps"
 	"math"
+	"slices"
+	"strings"
 	"time"
+	"unicode/utf8"
 
 	goamqp "github.com/Azure/go-amqp"
 	"github.com/urfave/cli/v2"
@@ -30,6 +34,9 @@ func standardPropertyFlags() []cli.Flag {
 
 // standardProperties reads standardPropertyFlags and --to.
 func standardProperties(c *cli.Context) (p goamqp.MessageProperties, err error) {
+	if err := checkUTF8(c); err != nil {
+		return p, err
+	}
 	text := func(name string) *string {
 		if !command.Given(c, name) {
 			return nil
@@ -61,6 +68,22 @@ func standardProperties(c *cli.Context) (p goamqp.MessageProperties, err error) 
 	}
 	p.AbsoluteExpiryTime, err = timestamp(c, "absolute-expiry-time")
 	return p, err
+}
+
+// checkUTF8 refuses an option whose text cannot be sent as an AMQP string.
+func checkUTF8(c *cli.Context) error {
+	given := map[string][]string{"property": c.StringSlice("property"), "typed-property": c.StringSlice("typed-property")}
+	for name := range strings.FieldsSeq("to subject message-id correlation-id reply-to group-id reply-to-group-id") {
+		given[name] = []string{c.String(name)}
+	}
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		for _, text := range given[name] {
+			if !utf8.ValidString(text) {
+				return command.Usagef("--%s %q is not valid UTF-8; convert the text, for example with iconv", name, text)
+			}
+		}
+	}
+	return nil
 }
 
 // timestamp parses an option as an RFC 3339 time. It returns nil if the option is not given.

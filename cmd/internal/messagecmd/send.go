@@ -355,7 +355,7 @@ func (s *sending) verdict(ctx context.Context, err error) error {
 		return command.Messagesf("no progress for %v: %s", s.timeout, text)
 	case ctx.Err() != nil && err != nil:
 		return command.Messagesf("interrupted: %s", s.progress())
-	case err != nil && (s.template.resubmit || s.outcomes[outcomeAccepted]+s.outcomes[outcomePresettled]+s.outcomes[outcomeUnknown] > 0):
+	case err != nil && (s.template.resubmit || len(s.outcomes) > 0):
 		return fmt.Errorf("%w. %s", command.Failure(err, s.address), s.beforeError())
 	case err != nil:
 		return command.Failure(err, s.address)

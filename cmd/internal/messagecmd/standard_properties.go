@@ -1,10 +1,7 @@
 package messagecmd
 
 import (
-	"maps"
 	"math"
-	"slices"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -72,12 +69,8 @@ func standardProperties(c *cli.Context) (p goamqp.MessageProperties, err error) 
 
 // checkUTF8 refuses an option whose text cannot be sent as an AMQP string.
 func checkUTF8(c *cli.Context) error {
-	given := map[string][]string{"property": c.StringSlice("property"), "typed-property": c.StringSlice("typed-property")}
-	for name := range strings.FieldsSeq("to subject message-id correlation-id reply-to group-id reply-to-group-id") {
-		given[name] = []string{c.String(name)}
-	}
-	for _, name := range slices.Sorted(maps.Keys(given)) {
-		for _, text := range given[name] {
+	for _, name := range []string{"to", "subject", "message-id", "correlation-id", "reply-to", "group-id", "reply-to-group-id", "property", "typed-property"} {
+		for _, text := range append(c.StringSlice(name), c.String(name)) { // only the last two options can be repeated
 			if !utf8.ValidString(text) {
 				return command.Usagef("--%s %q is not valid UTF-8; convert the text, for example with iconv", name, text)
 			}

@@ -135,6 +135,7 @@ func (g *guard) astray(r *links.Receiver, d *links.Delivery) bool {
 	return refusal != nil
 }
 
+// forgedUserID is the reason in the log for a message that names another user.
 const forgedUserID = "its user-id names another user"
 
 // impersonates tells whether a message names another user.

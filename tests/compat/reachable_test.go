@@ -42,7 +42,7 @@ func isInternal(path string) bool { return strings.Contains(path+"/", "/internal
 // publicPackages loads the compiler's export data.
 func (v version) publicPackages(t *testing.T) map[string]*types.Package {
 	t.Helper()
-	list, err := v.tool("go", "list", "-export", "-f", `{{if and .Export (ne .Name "main")}}{{.ImportPath}} {{.Export}}{{end}}`, "./...")
+	list, err := tool(v.source, "go", "list", "-export", "-f", `{{if and .Export (ne .Name "main")}}{{.ImportPath}} {{.Export}}{{end}}`, "./...")
 	must(t, err)
 	files, packages := map[string]string{}, map[string]*types.Package{}
 	loader := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(files[path]) })

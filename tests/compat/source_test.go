@@ -47,7 +47,7 @@ func TestGoAPI(t *testing.T) {
 		apidiff, err := buildAPIDiff()
 		must(t, err)
 		for _, v := range []version{old, current} {
-			_, err := v.tool(apidiff, "-m", "-w", filepath.Join(dir, v.name), "sluice")
+			_, err := tool(v.source, apidiff, "-m", "-w", filepath.Join(dir, v.name), "sluice")
 			must(t, err)
 		}
 		report, err := tool(".", apidiff, "-m", "-incompatible", filepath.Join(dir, old.name), filepath.Join(dir, current.name))

@@ -203,6 +203,16 @@ func TestHowFarAResubmissionCame(t *testing.T) {
 	}
 }
 
+func TestErrorAfterOnlyRejections(t *testing.T) {
+	s := &sending{template: &template{}, count: 3, reporter: &reporter{}, outstanding: newOutstanding(1)}
+	s.end(0, 0, &goamqp.StateRejected{}, nil)
+	s.reporter.count(1, 0)
+	const want = ". Accepted before that: 0 messages; the first that was not accepted was rejected: no reason given"
+	if err := s.verdict(t.Context(), &goamqp.ConnError{}); err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("got %v, want an error that ends in %q", err, want)
+	}
+}
+
 func TestRoundedSizesAndTimes(t *testing.T) {
 	got := []string{humanBytes(1023), humanBytes(3 << 29), humanBytes(2 << 40), shortTime(1234567 * time.Microsecond), humanTime(1234.567)}
 	if diff := cmp.Diff([]string{"1023 B", "1.5 GiB", "2.0 TiB", "1.23s", "1.2346ms"}, got); diff != "" {

@@ -65,6 +65,9 @@ func bench(c *cli.Context) error {
 	if err != nil || size < benchHeader || size > maxBody {
 		return command.Usagef("--size %q is not valid; use a number of bytes from %d to %s", c.String("size"), benchHeader, schema.FormatBytes(maxBody))
 	}
+	if err := checkTextOptions(c, "address"); err != nil {
+		return err
+	}
 	receive := opts
 	if url := c.String("receive-url"); url != "" {
 		if receive, err = command.ConnectionTo(c, url); err != nil {

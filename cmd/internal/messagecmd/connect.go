@@ -27,6 +27,9 @@ func withAddress(c *cli.Context, address string) (client.Options, string, error)
 	default:
 		return client.Options{}, "", command.Usagef("%s is not an AMQP URL; use ADDRESS or amqp://HOST[:PORT]/ADDRESS", address)
 	}
+	if err := checkUTF8("the address", address); err != nil {
+		return client.Options{}, "", err
+	}
 	o, err := command.ConnectionTo(c, url)
 	return o, address, err
 }

@@ -99,10 +99,23 @@ func TestTextOptionsNeedUTF8(t *testing.T) {
 		"--user-id caf\xe9":                   "ok", // binary in AMQP
 		"--subject caf\xe9":                   `2: --subject "caf\xe9"` + remedy,
 		"--property a=b --property c=caf\xe9": `2: --property "c=caf\xe9"` + remedy,
+		"--typed-property c:string=caf\xe9":   `2: --typed-property "c:string=caf\xe9"` + remedy,
 	} {
-		if _, err := standardProperties(commandtest.Parse(t, Send(), line)); commandtest.ExitOf(err) != want {
+		if err := new(template).envelope(commandtest.Parse(t, Send(), line)); commandtest.ExitOf(err) != want {
 			t.Errorf("%q: got %s, want %s", line, commandtest.ExitOf(err), want)
 		}
+	}
+	_, _, err := withAddress(commandtest.Parse(t, Send(), ""), "caf\xe9")
+	if want := `2: the address "caf\xe9"` + remedy; commandtest.ExitOf(err) != want {
+		t.Errorf("got %s, want %s", commandtest.ExitOf(err), want)
+	}
+	_, err = newSubscription(commandtest.Parse(t, Receive(), "--selector caf\xe9"))
+	if want := `2: --selector "caf\xe9"` + remedy; commandtest.ExitOf(err) != want {
+		t.Errorf("got %s, want %s", commandtest.ExitOf(err), want)
+	}
+	_, err = traceQuery(commandtest.Parse(t, Trace(), "--user caf\xe9"), "q", client.Options{})
+	if want := `2: --user "caf\xe9"` + remedy; commandtest.ExitOf(err) != want {
+		t.Errorf("got %s, want %s", commandtest.ExitOf(err), want)
 	}
 }
 

@@ -28,6 +28,9 @@ func typedProperties(args []string) (items []string) {
 
 // typedProperty parses NAME:TYPE=VALUE.
 func typedProperty(arg string) (name string, value any, err error) {
+	if err := checkUTF8("--typed-property", arg); err != nil {
+		return "", nil, err
+	}
 	key, text, ok := strings.Cut(arg, "=")
 	colon := strings.LastIndexByte(key, ':')
 	if !ok || colon < 1 {

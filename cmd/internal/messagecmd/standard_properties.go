@@ -3,7 +3,6 @@ package messagecmd
 import (
 	"math"
 	"time"
-	"unicode/utf8"
 
 	goamqp "github.com/Azure/go-amqp"
 	"github.com/urfave/cli/v2"
@@ -31,7 +30,7 @@ func standardPropertyFlags() []cli.Flag {
 
 // standardProperties reads standardPropertyFlags and --to.
 func standardProperties(c *cli.Context) (p goamqp.MessageProperties, err error) {
-	if err := checkUTF8(c); err != nil {
+	if err := checkTextOptions(c, "to", "subject", "message-id", "correlation-id", "reply-to", "group-id", "reply-to-group-id"); err != nil {
 		return p, err
 	}
 	text := func(name string) *string {
@@ -65,18 +64,6 @@ func standardProperties(c *cli.Context) (p goamqp.MessageProperties, err error) 
 	}
 	p.AbsoluteExpiryTime, err = timestamp(c, "absolute-expiry-time")
 	return p, err
-}
-
-// checkUTF8 refuses an option whose text cannot be sent as an AMQP string.
-func checkUTF8(c *cli.Context) error {
-	for _, name := range []string{"to", "subject", "message-id", "correlation-id", "reply-to", "group-id", "reply-to-group-id", "property", "typed-property"} {
-		for _, text := range append(c.StringSlice(name), c.String(name)) { // only the last two options can be repeated
-			if !utf8.ValidString(text) {
-				return command.Usagef("--%s %q is not valid UTF-8; convert the text, for example with iconv", name, text)
-			}
-		}
-	}
-	return nil
 }
 
 // timestamp parses an option as an RFC 3339 time. It returns nil if the option is not given.

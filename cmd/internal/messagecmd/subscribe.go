@@ -27,7 +27,7 @@ func newSubscription(c *cli.Context) (subscription, error) {
 	if c.IsSet("share") && (s.share == "" || strings.Contains(s.share, "|")) {
 		return s, command.Usagef("--share %q is not valid; use a name without |", s.share)
 	}
-	return s, nil
+	return s, checkTextOptions(c, "selector", "sql", "share")
 }
 
 // request adds the subscription to o and returns o. It follows the AMQP JMS mapping, which brokers understand too.

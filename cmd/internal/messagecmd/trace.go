@@ -127,6 +127,9 @@ func traceQuery(c *cli.Context, address string, o client.Options) (map[string]an
 	if !command.Given(c, "user") && slices.ContainsFunc([]string{"from", "groups", "user-vhost"}, c.IsSet) {
 		return nil, command.Usagef("--user-vhost, --from and --groups describe the sender of --user NAME")
 	}
+	if err := checkTextOptions(c, "user", "user-vhost", "groups"); err != nil {
+		return nil, err
+	}
 	t := &template{bodies: []any{""}}
 	if err := t.envelope(c); err != nil {
 		return nil, err

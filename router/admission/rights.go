@@ -164,7 +164,7 @@ func (g routedGuard) CheckUserID(to string, id []byte, unreadable error) *amqp.E
 	}
 	refusal := g.of.checkUserID(id, true)
 	if refusal != nil {
-		g.of.forbade(to, why)
+		g.of.forbade(to, amqp.Errorf(refusal.Condition, "%s", why), why)
 	}
 	return refusal
 }
@@ -217,7 +217,7 @@ func (g *guard) denies(r *links.Receiver, d *links.Delivery) bool {
 	if why == "" {
 		return false
 	}
-	g.of.forbade(address.Management, why)
+	g.of.forbade(address.Management, amqp.Errorf(amqp.CondUnauthorizedAccess, "%s", why), why)
 	if to := g.of.router.Table.Find(address.Address{Class: address.Local, Text: address.ManagementDenied}); to != nil {
 		to.Forward(r, []*links.Delivery{d})
 	} else { // management begins or ends

@@ -46,20 +46,21 @@ func TestAutoLink_WithoutWaypoint(t *testing.T) {
 }
 
 func TestAutoLink_FeedsMulticastInAMesh(t *testing.T) {
+	const released, discarded = "are released, and count towards the delivery limit", "a topic can accept and discard them"
 	for _, c := range []struct {
 		router, section, direction string
-		warned                     bool
+		warning                    string
 	}{
-		{"mode: interior", "prefix: q, distribution: multicast", "in", true},
-		{"mode: edge", "pattern: '*.a', distribution: topic", "in", true},
-		{"mode: interior, defaultDistribution: multicast", "prefix: other", "in", true},
-		{"mode: interior, defaultDistribution: multicast", "prefix: q, distribution: balanced", "in", false},
-		{"mode: interior", "prefix: q, distribution: multicast", "out", false},
-		{"mode: standalone", "prefix: q, distribution: multicast", "in", false},
+		{"mode: interior", "prefix: q, distribution: multicast", "in", released},
+		{"mode: edge", "pattern: '*.a', distribution: topic", "in", discarded},
+		{"mode: interior, defaultDistribution: multicast", "prefix: other", "in", released},
+		{"mode: interior, defaultDistribution: multicast", "prefix: q, distribution: balanced", "in", ""},
+		{"mode: interior", "prefix: q, distribution: multicast", "out", ""},
+		{"mode: standalone", "prefix: q, distribution: multicast", "in", ""},
 	} {
 		got := warningsOf("x.yaml", "router: {"+c.router+"}\naddress: {"+c.section+"}\n"+
 			"autoLink: {address: q.a, phase: 0, containerId: b, direction: "+c.direction+"}")
-		if strings.Contains(got, "RabbitMQ delete messages") != c.warned {
+		if strings.Contains(got, "delete messages") != (c.warning != "") || !strings.Contains(got, c.warning) {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}

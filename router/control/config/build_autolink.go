@@ -108,11 +108,15 @@ func (b *builder) checkMulticastFeeds(tree *address.Tree[*Address]) {
 		if a, ok := tree.Match(address.Parse(l.Address, address.Identity{}).Text); ok {
 			distribution = a.Distribution
 		}
-		if l.In && (distribution == Multicast || distribution == Topic) {
-			b.warn(l.Pos, "this autoLink feeds the %s address %s in a mesh, which can make RabbitMQ delete messages: "+
-				"what receivers at other routers do not take is released, and counts towards the delivery limit. "+
-				"Use distribution: balanced or a linkRoute, or remove the queue's delivery limit",
-				distribution, quoted(l.Address))
+		switch {
+		case l.In && distribution == Multicast:
+			b.warn(l.Pos, "this autoLink feeds the multicast address %s in a mesh, which can make RabbitMQ delete messages: "+
+				"messages that receivers at other routers do not take are released, and count towards the delivery limit. "+
+				"Use distribution: balanced or a linkRoute, or remove the queue's delivery limit", quoted(l.Address))
+		case l.In && distribution == Topic:
+			b.warn(l.Pos, "this autoLink feeds the topic %s in a mesh, which can make any broker delete messages: "+
+				"the router fetches messages in advance, and a topic can accept and discard them when a subscriber leaves. "+
+				"If the broker must keep them, use distribution: balanced or a linkRoute", quoted(l.Address))
 		}
 	}
 }

@@ -10,8 +10,11 @@ import (
 )
 
 func TestReasonIsASentence(t *testing.T) {
-	path := file(t, "four")
-	dir := filepath.Dir(path)
+	dir := t.TempDir()
+	path := filepath.Join(dir, "file")
+	if err := os.WriteFile(path, []byte("four"), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	_, tooLong := Read(path, 3)
 	for _, c := range []struct {
 		err  error

@@ -6,7 +6,7 @@ the text whose changes restart the pod; and resources.
 {{- $v := .root.Values -}}
 {{- $name := include "sluice.name" .root -}}
 {{- $tokens := include "sluice.tokens" .root -}}
-{{- /* The connectors within the release are not part of config, so that scaling restarts no pod. Their attributes still count. */ -}}
+{{- /* config omits the connectors within the release, so that scaling restarts no pod. Add mesh.connector, so that changing it restarts the pods. */ -}}
 {{- $config := .config -}}
 {{- with $v.mesh.connector }}{{ $config = print $config (toYaml .) }}{{ end -}}
 metadata:

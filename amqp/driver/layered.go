@@ -65,10 +65,13 @@ func (w *layeredWire) drained() bool { return w.starved && w.readErr == nil && w
 
 // receive reads as many bytes from the socket as a plain read into in would.
 func (w *layeredWire) receive(in *input, wait bool) error {
-	in.rest(in.need)
+	if wait || !in.worthFilling() {
+		in.rest(in.need)
+	}
 	r := &w.received
 	r.size = in.size
 	if err := w.wire.read(r, wait); err != nil {
+		in.rest(in.need)
 		return err
 	}
 	in.size = r.size
@@ -77,9 +80,19 @@ func (w *layeredWire) receive(in *input, wait bool) error {
 	return nil
 }
 
+// worthFilling reports whether a busy connection's chunk is pinned by messages. Leaving such a
+// chunk partly filled would free nothing, and those messages would occupy several times their size.
+func (in *input) worthFilling() bool {
+	return in.size > minRead && in.chunk != nil && !in.chunk.Sole()
+}
+
 // decode reads from the layers until they have nothing left or in is full.
 func (w *layeredWire) decode(in *input) (total int) {
-	in.room(max(in.need, min(in.end-in.start+len(w.socket.unread), maxRead)))
+	need := in.need
+	if !in.worthFilling() {
+		need = max(need, min(in.end-in.start+len(w.socket.unread), maxRead))
+	}
+	in.room(need)
 	for len(in.free()) > 0 && w.readErr == nil {
 		n, err := w.top.Read(in.free())
 		in.end += n

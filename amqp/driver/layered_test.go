@@ -2,6 +2,7 @@ package driver
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/ed25519"
@@ -180,5 +181,34 @@ func TestBatchIsOneWriteOfFullRecords(t *testing.T) {
 	const recordOverhead = 22
 	if n := (below.bytes - 50*(30+4096)) / recordOverhead; below.writes != 1 || n < 13 || n > 25 {
 		t.Errorf("%d writes of %d records", below.writes, n)
+	}
+}
+
+// A blockingWire always waits for input, as the wire of macOS and Windows does.
+type blockingWire struct{ wire }
+
+func (w blockingWire) read(in *input, _ bool) error { return w.wire.read(in, true) }
+
+// A queued message pins its whole chunk. If each short read of a busy connection took a new chunk,
+// the messages for a stalled receiver would occupy several times their size.
+func TestShortReadsFillOneChunk(t *testing.T) {
+	p := newTLSPair(t)
+	const size = 1000 // fits in one record
+	p.wire, p.in.size = blockingWire{p.wire}, maxRead
+	var first *buffers.Chunk
+	for i := range 3 {
+		must(p.client.Write(make([]byte, size)))
+		must(0, p.read(&p.in, false))
+		queued := p.in.chunk.Slice(p.in.start, p.in.end)
+		queued.Retain(1)
+		defer queued.Release()
+		p.in.start = p.in.end
+		if first = cmp.Or(first, p.in.chunk); p.in.chunk != first || queued.Len() != size {
+			t.Fatalf("read %d: %d bytes, same chunk: %t; want %d bytes in the same chunk", i, queued.Len(), p.in.chunk == first, size)
+		}
+	}
+	must(p.client.Write(make([]byte, size)))
+	if must(0, p.read(&p.in, true)); p.in.chunk == first {
+		t.Error("the connection has kept its chunk while it waited for input")
 	}
 }

@@ -80,16 +80,18 @@ func (w *layeredWire) receive(in *input, wait bool) error {
 	return nil
 }
 
-// worthFilling reports whether a busy connection's chunk is pinned by messages. Leaving such a
-// chunk partly filled would free nothing, and those messages would occupy several times their size.
+// worthFilling reports whether the next bytes should go into the current chunk. They should if reads
+// have grown and messages pin the chunk: in partly filled chunks, the messages would occupy several
+// times their size. A streamWire always blocks, and then keeps the chunk while the peer is idle. So
+// the connection must also have enough memory quota that its read buffers cannot throttle the peer.
 func (in *input) worthFilling() bool {
-	return in.size > minRead && in.chunk != nil && !in.chunk.Sole()
+	return in.size > minRead && in.chunk != nil && !in.chunk.Sole() && in.holder.Room() >= 8*maxRead
 }
 
 // decode reads from the layers until they have nothing left or in is full.
 func (w *layeredWire) decode(in *input) (total int) {
 	need := in.need
-	if !in.worthFilling() {
+	if !in.worthFilling() { // otherwise, the bytes that do not fit stay in the layers for the next read
 		need = max(need, min(in.end-in.start+len(w.socket.unread), maxRead))
 	}
 	in.room(need)

@@ -2,7 +2,6 @@ package driver
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/ed25519"
@@ -136,7 +135,7 @@ func TestRecordsAreReadTogetherAndResumed(t *testing.T) {
 	p := newTLSPair(t)
 	b := bytes.Join([][]byte{p.record("a\x17"), p.record("b\x17"), p.record("c\x17"), p.record("d\x17")}, nil)
 	size := len(b) / 4
-	for i, part := range [][]byte{b[:2*size+3], b[2*size+3 : 3*size+9], b[3*size+9:]} {
+	for i, part := range [][]byte{b[:2*size+3], b[2*size+3 : size+9], b[size+9:]} {
 		must(p.client.NetConn().Write(part))
 		must(0, p.read(&p.in, true))
 		if got, want := string(p.in.chunk.Bytes()[p.in.start:p.in.end]), "abcd"[:i+2]; got != want {
@@ -192,23 +191,42 @@ func (w blockingWire) read(in *input, _ bool) error { return w.wire.read(in, tru
 // A queued message pins its whole chunk. If each short read of a busy connection took a new chunk,
 // the messages for a stalled receiver would occupy several times their size.
 func TestShortReadsFillOneChunk(t *testing.T) {
-	p := newTLSPair(t)
-	const size = 1000 // fits in one record
-	p.wire, p.in.size = blockingWire{p.wire}, maxRead
-	var first *buffers.Chunk
-	for i := range 3 {
-		must(p.client.Write(make([]byte, size)))
-		must(0, p.read(&p.in, false))
-		queued := p.in.chunk.Slice(p.in.start, p.in.end)
-		queued.Retain(1)
-		defer queued.Release()
-		p.in.start = p.in.end
-		if first = cmp.Or(first, p.in.chunk); p.in.chunk != first || queued.Len() != size {
-			t.Fatalf("read %d: %d bytes, same chunk: %t; want %d bytes in the same chunk", i, queued.Len(), p.in.chunk == first, size)
-		}
-	}
-	must(p.client.Write(make([]byte, size)))
-	if must(0, p.read(&p.in, true)); p.in.chunk == first {
-		t.Error("the connection has kept its chunk while it waited for input")
+	const size = 3000
+	for _, c := range []struct {
+		name       string
+		limit      int64 // of the pool
+		free       int   // bytes left in the pinned chunk
+		wait, same bool
+		want       int // bytes of the first read
+	}{
+		{name: "busy", free: 2 * size, same: true, want: size},
+		{name: "end of the chunk", free: minFree, same: true, want: minFree},
+		{name: "small quota", limit: 1 << 20, free: 2 * size, want: size},
+		{name: "asked to wait", wait: true, free: 2 * size, want: size},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			p, pool := newTLSPair(t), new(buffers.Pool)
+			pool.SetLimit(c.limit)
+			p.wire = blockingWire{p.wire}
+			p.in = input{holder: pool.NewHolder(buffers.Client, nil), size: maxRead}
+			p.in.move(maxRead)
+			pinned := p.in.chunk
+			pinned.Retain(1)
+			defer pinned.Release(1)
+			p.in.start, p.in.end = maxRead-c.free, maxRead-c.free
+
+			var records []byte
+			for range size / 200 {
+				records = append(records, p.record(strings.Repeat("x", 200)+"\x17")...)
+			}
+			must(p.client.NetConn().Write(records))
+			must(0, p.read(&p.in, c.wait))
+			if got, same := p.in.end-p.in.start, p.in.chunk == pinned; got != c.want || same != c.same {
+				t.Errorf("%d bytes, same chunk: %t; want %d, %t", got, same, c.want, c.same)
+			}
+			for p.in.end-p.in.start < size {
+				must(0, p.read(&p.in, c.wait))
+			}
+		})
 	}
 }

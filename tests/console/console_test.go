@@ -64,7 +64,7 @@ func TestStuckReceiver(t *testing.T) {
 	b.Click("Show the connection")
 	b.WaitFor("Container ID\nbilling-worker-3")
 	b.Click("What to do") // the section of the guide about such problems
-	b.WaitFor("SluiceReceiverStuck", "A client has not settled or read its messages")
+	b.WaitFor("SluiceReceiverStuck", "A receiver has held up its messages")
 	if at := browser.Evaluate[float64](b, "document.getElementById('stuck-receiver').getBoundingClientRect().top"); at < -10 || at > 600 {
 		t.Errorf("the section is %v pixels below the top of the window", at)
 	}

@@ -124,8 +124,13 @@ func TestCoordinatorRouteFollowsThePolicy(t *testing.T) {
 func TestEdgeRouterLearnsInboundPatterns(t *testing.T) {
 	var keys keyLog
 	interior, edge := new(Table), new(Table)
+	var inTransit []func() // the watcher runs under the interior table's lock, so it must not lock the edge's
 	check := func(when string, want ...bool) {
 		t.Helper()
+		for _, deliver := range inTransit {
+			deliver()
+		}
+		inTransit = nil
 		equal(t, when, []bool{edge.AnyInbound(), edge.MayRoute("a/1"), edge.MayRoute("b/1"), interior.MayRoute("b/1")}, want)
 	}
 	interior.Learn("Ea/*", "B", true)
@@ -134,7 +139,7 @@ func TestEdgeRouterLearnsInboundPatterns(t *testing.T) {
 	check("before the list", true, true, true, false)
 	cancel := interior.Watch(func(key string, has bool) {
 		keys.note(key, has)
-		edge.LearnBeyond(key, has)
+		inTransit = append(inTransit, func() { edge.LearnBeyond(key, has) })
 	})
 	check("after the list", true, true, false, false)
 	interior.Learn("Eb/*", "B", true)

@@ -135,7 +135,7 @@ func TestRecordsAreReadTogetherAndResumed(t *testing.T) {
 	p := newTLSPair(t)
 	b := bytes.Join([][]byte{p.record("a\x17"), p.record("b\x17"), p.record("c\x17"), p.record("d\x17")}, nil)
 	size := len(b) / 4
-	for i, part := range [][]byte{b[:2*size+3], b[2*size+3 : size+9], b[size+9:]} {
+	for i, part := range [][]byte{b[:2*size+3], b[2*size+3 : 3*size+9], b[3*size+9:]} {
 		must(p.client.NetConn().Write(part))
 		must(0, p.read(&p.in, true))
 		if got, want := string(p.in.chunk.Bytes()[p.in.start:p.in.end]), "abcd"[:i+2]; got != want {

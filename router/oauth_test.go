@@ -94,7 +94,9 @@ func TestLinesAboutPostponedLogins(t *testing.T) {
 		Mechanism: sasl.MechanismOAuthBearer, InitialResponse: []byte("n,,\x01auth=Bearer " + i.Token("ada", nil) + "\x01\x01"),
 	})
 	var clients sync.WaitGroup
-	for range 20 { // at once: each waits a little for the provider
+	// The logins end in two bursts: those that join the first fetch of the keys fail with it, and the others wait for the
+	// next. The log admits ten lines a second, so 41 exceed its limit even if each burst spans two seconds.
+	for range 41 {
 		clients.Go(func() { say(t, r, string(login)) })
 	}
 	clients.Wait()

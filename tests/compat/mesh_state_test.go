@@ -159,6 +159,12 @@ address: [{prefix: tasks, workQueue: true, retrySeconds: 300, deadLetterAddress:
 `
 		attributes = append(attributes, "retrySeconds", "deadLetterAddress")
 	}
+	if cmp.Or(before.release, after.release).acceptWhen {
+		full += `---
+address: [{prefix: uploads, workQueue: true, acceptWhen: queued, deadLetterAddress: jobs}]
+`
+		attributes = append(attributes, "acceptWhen")
+	}
 	writeFile(t, home, "full.yaml", full)
 	before.await(t, home, "mesh apply full.yaml --dir paris", "")
 	exports := map[string]string{"shown.conf": "", "shown.yaml": " -o yaml", "shown.json": " -o json"}

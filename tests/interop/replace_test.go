@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -16,7 +17,8 @@ import (
 )
 
 // The routers of a mesh of Qpid Dispatch are replaced one at a time, by what "sluice migrate" makes of their
-// configurations, and then replaced back. No message is lost that a sender was told is accepted.
+// configurations, and then replaced back. No message is lost that a sender was told is accepted, and no router
+// crashes while the consumers of a link route come and go.
 //
 // QDROUTERD names the program. No package that tests could install has it, so the test is skipped without it in CI, too.
 func TestReplaceQpidDispatch(t *testing.T) {
@@ -34,12 +36,16 @@ func TestReplaceQpidDispatch(t *testing.T) {
 	section := func(kind, role string, port int) string {
 		return fmt.Sprintf("%s {\n  host: 127.0.0.1\n  port: %d\n  role: %s\n}\n", kind, port, role)
 	}
+	broker := startBacklog(t)
+	route := "linkRoute {\n  prefix: backlog\n  direction: out\n}\n"
+	atBroker := "connector {\n  name: broker\n  host: 127.0.0.1\n  port: " + broker + "\n  role: route-container\n}\n" +
+		strings.Replace(route, "}", "  connection: broker\n}", 1)
 	old := func(name string) string { return filepath.Join(dir, name+".conf") }
 	for name, rest := range map[string]string{
-		"A": section("listener", "inter-router", routers["A"]) + section("listener", "edge", edges["A"]),
-		"B": section("listener", "inter-router", routers["B"]) + section("listener", "edge", edges["B"]) + section("connector", "inter-router", routers["A"]),
-		"C": section("connector", "inter-router", routers["A"]) + section("connector", "inter-router", routers["B"]),
-		"D": section("connector", "edge", edges["A"]) + section("connector", "edge", edges["B"]),
+		"A": section("listener", "inter-router", routers["A"]) + section("listener", "edge", edges["A"]) + route,
+		"B": section("listener", "inter-router", routers["B"]) + section("listener", "edge", edges["B"]) + section("connector", "inter-router", routers["A"]) + route,
+		"C": section("connector", "inter-router", routers["A"]) + section("connector", "inter-router", routers["B"]) + atBroker,
+		"D": section("connector", "edge", edges["A"]) + section("connector", "edge", edges["B"]) + route,
 	} {
 		mode := "interior"
 		if name == "D" {
@@ -55,6 +61,11 @@ func TestReplaceQpidDispatch(t *testing.T) {
 
 	running := map[string]*exec.Cmd{}
 	stop := func(name string) {
+		if conn, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", clients[name])); err != nil {
+			t.Errorf("%s (%s) has crashed: %v", name, running[name].Path, err)
+		} else {
+			conn.Close()
+		}
 		running[name].Process.Signal(syscall.SIGTERM)
 		running[name].Wait()
 	}
@@ -105,6 +116,7 @@ func TestReplaceQpidDispatch(t *testing.T) {
 		startSteady(t, "proton", proton(t), url("A"), url("D")),
 		startSteady(t, "rhea", rhea(t), url("C"), url("B")),
 	}
+	ends = append(ends, startVisits(t, url("A")), startVisits(t, url("D")))
 	for _, replaced := range []bool{true, false} {
 		for _, name := range names {
 			time.Sleep(1500 * time.Millisecond) // of traffic

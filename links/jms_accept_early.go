@@ -7,7 +7,8 @@ import "sluice/amqp/messaging"
 // as the message has been sent, as it does for a link that sends settled. It does so only for a subscriber that is neither
 // durable nor shared, and for at most maxAcceptedEarly unsettled messages. The outgoing transfer stays unsettled, so that
 // the subscription can count the messages that the subscriber leaves unprocessed. The same applies to the consumer of a
-// temporary destination.
+// temporary destination. A message that an auto-link has fetched is never accepted early, because the broker would delete
+// the messages that the subscriber has prefetched and leaves unprocessed.
 
 // maxAcceptedEarly bounds the unsettled messages of a subscriber that are accepted early, however much credit it gives. The
 // senders of further messages wait for the subscriber's outcome, so their own limits slow them down.
@@ -22,7 +23,7 @@ func (s *Sender) AcceptWhenSent() { s.acceptsSent = true }
 func (c *Copy) acceptEarly() {
 	s := c.to
 	switch {
-	case c.told != 0, c.d.presettled != 0:
+	case c.told != 0, c.d.presettled != 0, c.d.Fetched():
 	case !c.awaitsOutcome(): // the message is being sent again after a rollback
 		c.accepted = true
 	case s.awaitedOutcomes() <= maxAcceptedEarly:

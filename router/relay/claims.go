@@ -23,6 +23,9 @@ const (
 	Replace
 	// Refuse leaves the name to the other link: a JMS client ID is for one connection at a time.
 	Refuse
+	// Volatile is like Join, but a link that uses the alias asks for a source that is not durable. No later link could resume
+	// a subscription under that name, so the broker would keep it for ever.
+	Volatile
 )
 
 // Claims are the names of durable links. A name is claimed from before the attach until the next
@@ -128,7 +131,7 @@ func (e *end) contest(newcomer *end) {
 
 // nameInUse handles postNameInUse.
 func (e *end) nameInUse() {
-	if e.relay.request.Conflict == Join {
+	if conflict := e.relay.request.Conflict; conflict == Join || conflict == Volatile {
 		e.conn.InTurn(e.other.conn, e.open)
 		return
 	}

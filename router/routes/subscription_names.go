@@ -18,8 +18,8 @@ import (
 //	shared                  NAME@CLIENT%USER:TENANT|SUFFIX
 //	shared and global       NAME@%USER:TENANT|SUFFIX
 //
-// Earlier releases had no tenant there, and named a shared link NAME|SUFFIX@CLIENT%USER. A durable
-// subscription that exists only under that name keeps it.
+// Earlier releases had no tenant there, named a shared link NAME|SUFFIX@CLIENT%USER, and added nothing to the name of an
+// unshared link that is onlyDurable. A durable subscription that exists only under such a name keeps it.
 
 // A subscriptionName holds the names that a receiver may have at such a broker: the present name, and the former one that
 // earlier releases used.
@@ -62,13 +62,14 @@ func subscriptionNameOf(q *relay.Request, own string) *subscriptionName {
 		n.present = name + "@%" + account + suffix
 	case n.kind != nil, claimed != nil:
 		n.present = withOwner(name, container, account) + suffix
-	case owned && tenant != "", !owned && impersonates: // the broker does not cut the name of an unshared subscription
+	case owned && tenant != "", !owned && impersonates, onlyDurable(q.Attach):
+		// The broker does not cut the name of an unshared subscription.
 		n.present = withOwner(own, container, account)
 	default:
 		n.present = n.former
 	}
 	if !owned && impersonates {
-		n.former = n.present // a subscription under the former name has ended with its connection
+		n.former = n.present // the former name may be the present one of another client
 	}
 	n.contested = claimed != nil && suffix != "" && claimed[1] != account
 	return n

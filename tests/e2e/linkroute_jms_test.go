@@ -329,7 +329,7 @@ func answerLookup(broker *Peer, name, queue string, exists bool) {
 		l.refuse(notFound)
 		return
 	}
-	l.asked.Source = &messaging.Source{Address: "router." + queue, HasAddress: true}
+	l.asked.Source = &messaging.Source{Address: "router." + queue, HasAddress: true, Durable: 2}
 	l.accept().peer.Want("the subscription stays", "detach !closed")
 	l.says(Detach(0, false))
 	l.end()

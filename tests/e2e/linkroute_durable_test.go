@@ -1,0 +1,160 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sluice/amqp"
+	. "sluice/amqp/amqptest"
+	"sluice/amqp/frames"
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
+)
+
+// defaultExpiryLink has a durable source with the default expiry policy, which Artemis ignores.
+func defaultExpiryLink(name string, capabilities ...amqp.Symbol) *frames.Attach {
+	a := durableLink(name, capabilities...)
+	a.Source.ExpiryPolicy = ""
+	return a
+}
+
+// subscribeAnew attaches a link for which the broker has no subscription under its former name.
+func subscribeAnew(client, broker *Peer, a *frames.Attach) *jmsLink {
+	client.T.Helper()
+	client.Write(a)
+	answerLookup(broker, a.Name, "", false)
+	l := nextLink(broker).accept()
+	client.Want("the link is attached", "attach")
+	return l
+}
+
+func (l *jmsLink) wantDetach(why string, closed bool) {
+	l.peer.T.Helper()
+	l.peer.Want(why, map[bool]string{true: "detach closed", false: "detach !closed"}[closed])
+	l.says(Detach(0, closed))
+	l.end()
+}
+
+func TestDurableRoute_OutlastsItsClient(t *testing.T) {
+	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
+		broker := jmsBroker(last, "broker")
+		for _, capabilities := range [][]amqp.Symbol{nil, {"topic"}, {"topic", "shared", "global"}} {
+			for how, c := range map[string]struct {
+				leave   func(*Peer)
+				deletes bool
+			}{
+				"the socket breaks":     {(*Peer).Drop, false},
+				"the connection closes": {func(p *Peer) { p.Write(&frames.Close{}) }, false},
+				"the session ends":      {func(p *Peer) { p.Write(&frames.End{}) }, false},
+				"the link detaches":     {func(p *Peer) { p.Write(Detach(0, false)) }, false},
+				"the link closes":       {func(p *Peer) { p.Write(Detach(0, true)) }, true},
+			} {
+				p := first.Connect("app")
+				l := subscribeAnew(p, broker, defaultExpiryLink("sub", capabilities...))
+				c.leave(p)
+				l.wantDetach(how, c.deletes)
+			}
+		}
+	})
+}
+
+func TestDurableRoute_BelongsToItsClient(t *testing.T) {
+	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
+		broker := jmsBroker(last, "broker")
+		for _, client := range []string{"one", "two"} {
+			l := subscribeAnew(first.Connect(client), broker, defaultExpiryLink("sub", "topic"))
+			if l.asked.Name != "sub@"+client || l.asked.Source.Durable != 2 {
+				t.Errorf("the link of %s is %q, with durable %d", client, l.asked.Name, l.asked.Source.Durable)
+			}
+		}
+
+		first.Connect("thief").Write(defaultExpiryLink("sub@one", "topic"))
+		if name := nextLink(broker).accept().asked.Name; name != "sub@one@thief" {
+			t.Errorf("a link with the name of another's subscription is %q", name)
+		}
+	})
+}
+
+// The client reconnects before the router has noticed that its first connection is dead.
+func TestDurableRoute_ClientReturnsEarly(t *testing.T) {
+	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
+		broker := jmsBroker(last, "broker")
+		old := subscribeAnew(first.Connect("app"), broker, defaultExpiryLink("sub", "topic"))
+		first.Connect("app").Write(defaultExpiryLink("sub", "topic"))
+		broker.Want("the old link gives way", "detach !closed")
+		old.says(Detach(0, false))
+		old.end()
+		answerLookup(broker, "sub", "", false)
+		if asked := nextLink(broker).accept().asked; asked.Name != "sub@app" || asked.Source.Durable != 2 {
+			t.Errorf("the new link is %q, with durable %d", asked.Name, asked.Source.Durable)
+		}
+	})
+}
+
+// Without the capability topic, the source may be a queue, whose receivers must not replace each other.
+func TestDurableRoute_ReceiversOfOneQueue(t *testing.T) {
+	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
+		broker, one := jmsBroker(last, "broker"), first.Connect("app")
+		subscribeAnew(one, broker, defaultExpiryLink("in"))
+		asked := subscribeAnew(first.Connect("app"), broker, defaultExpiryLink("in")).asked
+		if !strings.HasPrefix(asked.Name, "in@app~") || asked.Source.Durable != 0 {
+			t.Errorf("the second link is %q, with durable %d; it must leave no subscription behind", asked.Name, asked.Source.Durable)
+		}
+		one.WantIdle("the first receiver stays")
+	})
+}
+
+// RabbitMQ 3 declares a durable queue for a durable source, and has no subscriptions.
+func TestDurableRoute_BrokerWithoutSubscriptions(t *testing.T) {
+	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
+		broker, one := last.Broker("broker"), first.Connect("app")
+		time.Sleep(3 * time.Second)
+		if name := subscribeAt(one, broker, defaultExpiryLink("in")).asked.Name; name != "in" {
+			t.Errorf("the first link is %q", name)
+		}
+		if asked := subscribeAt(first.Connect("app"), broker, defaultExpiryLink("in")).asked; asked.Source.Durable != 2 {
+			t.Errorf("the second link has durable %d", asked.Source.Durable)
+		}
+		one.WantIdle("the first receiver stays")
+		if name := subscribeAt(first.Connect("app"), broker, defaultExpiryLink("sub", "topic")).asked.Name; name != "sub@app" {
+			t.Errorf("the link of a topic is %q", name)
+		}
+	})
+}
+
+// Release 0.7 added nothing to the name.
+func TestDurableRoute_FormerName(t *testing.T) {
+	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
+		broker, owner := jmsBroker(last, "broker"), first.Connect("app")
+		owner.Write(defaultExpiryLink("sub", "topic"))
+		answerLookup(broker, "sub", "sub", true)
+		answerLookup(broker, "sub@app", "", false)
+		if name := nextLink(broker).accept().asked.Name; name != "sub" {
+			t.Errorf("the subscription of 0.7 is resumed as %q", name)
+		}
+		owner.Want("", "attach")
+		first.Connect("other").Write(defaultExpiryLink("sub", "topic"))
+		answerLookup(broker, "sub@other", "", false)
+		nextLink(broker).accept()
+		owner.WantIdle("another client does not replace the link")
+
+		subscribeAt(first.Connect("plain"), broker, Receiving("in", 0, "orders"))
+		first.Connect("new").Write(defaultExpiryLink("in", "topic"))
+		answerLookup(broker, "in@new", "", false)
+		if name := nextLink(broker).accept().asked.Name; name != "in@new" {
+			t.Errorf("beside an ordinary link of its name, the subscription is %q", name)
+		}
+	})
+}
+
+func TestDurableRoute_NotResumable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{LinkRoutes: orders, Configure: func(c *config.Config) { c.Router.AllowResumableLinkRoute = false }})
+		broker, p := jmsBroker(r, "broker"), r.Connect("app")
+		l := subscribeAnew(p, broker, defaultExpiryLink("sub", "topic"))
+		p.Drop()
+		l.wantDetach("the link is admitted, and its subscription ends with it", true)
+	})
+}

@@ -49,6 +49,7 @@ func (s *Session) handleAttach(f *frames.Attach, bytes int, malformed error) err
 		return sessionErrorf(amqp.CondResourceLimitExceeded, "the session has reached its limit of links")
 	}
 	e := &Endpoint{session: s, state: attachReceived, name: f.Name, role: role, localHandle: h, request: &request{attach: f}}
+	e.dynamic = f.Source != nil && f.Source.Dynamic
 	s.byHandle[h], s.anyLink = e, true
 	s.commitWindow()
 	s.byRemote.set(f.Handle, e)

@@ -7,6 +7,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/admission"
+	"sluice/router/forward"
 	"sluice/router/internal/base/lock"
 	"sluice/router/qd"
 )
@@ -68,16 +69,19 @@ func (es *Edges) claim(e *Edge, id string) *amqp.Error {
 }
 
 // Check gives up silent edge routers that have failed over. Others are left to the idle timeout,
-// so that their messages outlast a stall. It is called about once a second.
+// so that their messages outlast a stall. It also updates ActiveSet.EdgeRTT, and is called about once a second.
 func (es *Edges) Check(now time.Time) {
 	es.mu.Lock()
 	var silent []*Edge
+	var rtt int64
 	for _, e := range es.byID {
+		rtt = max(rtt, e.conn.RTT())
 		if e.beating.Load() && e.silent(now) > silence {
 			silent = append(silent, e)
 		}
 	}
 	es.mu.Unlock()
+	es.Table.Configure(func(s *forward.ActiveSet) { s.EdgeRTT.Store(rtt) }) // which is safe while addresses are in use
 	for _, e := range silent {
 		switch {
 		case es.elsewhere(e.router):

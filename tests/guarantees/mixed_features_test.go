@@ -78,6 +78,8 @@ func (p *plan) features() []feature {
 		{"backlogs", &p.backlogs, 50},
 		{"closest-jobs", &p.closestJobs, 33},
 		{"off-by-one", &p.offByOne, 25},
+		{"first-polls", &p.firstPolls, 33},
+		{"fed-topic", &p.fedTopic, 33},
 	}
 }
 

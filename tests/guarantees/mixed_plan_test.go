@@ -127,6 +127,8 @@ type plan struct {
 	squeezed bool // see squeezeNeighbours
 	suspends bool // see suspendAddresses
 
+	firstPolls     bool // new workers poll without waiting
+	fedTopic       bool // an auto-link feeds a topic from a broker
 	closestJobs    bool // the work queues, other than the single active one, are closest instead of balanced
 	offByOne       bool // some producers announce an initial-delivery-count of 1 and count from 0
 	closestBinding bool // the exchange feeds a closest address instead of a balanced one
@@ -193,6 +195,7 @@ func (p *plan) options(id string) bubble.Options {
 	rule("again", func(a *config.Address) { a.Redeliver = true })
 	rule("alarms", func(a *config.Address) { a.Distribution, a.Fallback = config.Multicast, true })
 	rule("sensors", func(a *config.Address) { a.Distribution = config.Topic })
+	rule(fedTopic, func(a *config.Address) { a.Distribution = config.Topic })
 	rule("answers", func(a *config.Address) { a.Distribution = config.Topic })
 	rule("bound", func(a *config.Address) {
 		if p.closestBinding {
@@ -230,6 +233,9 @@ func (p *plan) options(id string) bubble.Options {
 	if slices.Contains(p.kinds, linkRouteKind) {
 		o.LinkRoutes = append(o.LinkRoutes, ledgerRoute(id))
 		o.Addresses = append(o.Addresses, config.Address{Prefix: bankWaypoint, EgressPhase: 1})
+	}
+	if id == "A" && p.fedTopic {
+		o.AutoLinks = append(o.AutoLinks, config.AutoLink{Address: fedTopic, ContainerID: feedID, In: true})
 	}
 	if p.hasBroker() {
 		addDepot(&o, id)

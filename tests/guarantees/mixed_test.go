@@ -158,6 +158,8 @@ func (m *mixed) stir() {
 	add(m.singleActive, 1, m.activeReceiverHangs)
 	add(m.tenants, 1, m.tenantsShareNames)
 	add(m.policy, 1, m.senderIsDenied)
+	add(m.firstPolls, 2, m.workerPollsOnce)
+	add(m.fedTopic, 2, m.subscriberVisitsFeed)
 
 	for range m.rng.IntN(2 * len(m.kinds)) {
 		m.consumerJoins()

@@ -38,6 +38,8 @@ type path struct {
 	ring bool
 	// star connects each later router to the second one, instead of the one before it.
 	star bool
+	// slowHop, if not 0, is the connection that has the whole round-trip time, counted from 1 at the near end.
+	slowHop int
 	// together puts the far end at the first router too.
 	together bool
 }
@@ -147,6 +149,13 @@ func (r *run) startRouters() {
 			own.Exchanges, own.Bindings = nil, nil
 		}
 		r.routers = append(r.routers, add(own, id))
+		switch r.path.slowHop {
+		case 0:
+		case i:
+			mesh.SetRTT(r.rtt)
+		default:
+			mesh.SetRTT(0)
+		}
 		to := i - 1
 		if r.path.star {
 			to = min(to, 1)

@@ -25,6 +25,7 @@ type link struct {
 
 	attached, ended bool
 	endedAt         time.Time
+	cause           *amqp.Error     // of its end, if the router has given one
 	expelled        bool            // the router ended it
 	overQuota       bool            // by refusing it, because its connection had used half its memory quota
 	mayBeUnrouted   bool            // a router that did not know its link route yet ends it at the next declare
@@ -92,6 +93,7 @@ func (l *link) end(cause *amqp.Error) {
 	if l.ended {
 		return
 	}
+	l.cause = cause
 	l.overQuota = cause != nil && strings.Contains(cause.Description, "accepts no more links on this connection")
 	l.ended, l.endedAt, l.expelled = true, time.Now(), !l.conn.closing
 	if l.expelled && l.conn.accept == nil {

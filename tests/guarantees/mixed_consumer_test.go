@@ -156,6 +156,8 @@ func (m *mixed) addConsumer(router *bubble.Router, k *kind, src *source, plain b
 		options = append(options, dynamic)
 	case k == linkRouteKind && len(m.consumers)%2 == 1: // each router claims its name, and waits for the broker's detach
 		options = append(options, func(s *messaging.Source) { s.ExpiryPolicy = "never" })
+	case k == linkRouteKind && len(m.consumers)%4 == 2: // only the broker's router claims its name
+		options = append(options, asJMSSubscriber, func(s *messaging.Source) { s.Durable = 2 })
 	case colour != "":
 		options = append(options, withSelector(m.selectorFor(src, colour)))
 	}

@@ -80,6 +80,7 @@ func (p *plan) features() []feature {
 		{"off-by-one", &p.offByOne, 25},
 		{"first-polls", &p.firstPolls, 33},
 		{"fed-topic", &p.fedTopic, 33},
+		{"large-frames", &p.largeFrames, 20},
 	}
 }
 

@@ -127,6 +127,7 @@ type plan struct {
 	squeezed bool // see squeezeNeighbours
 	suspends bool // see suspendAddresses
 
+	largeFrames    bool // the routers take frames of 64 KiB, as sites do
 	firstPolls     bool // new workers poll without waiting
 	fedTopic       bool // an auto-link feeds a topic from a broker
 	closestJobs    bool // the work queues, other than the single active one, are closest instead of balanced
@@ -207,6 +208,9 @@ func (p *plan) options(id string) bubble.Options {
 	if p.tight {
 		l := &o.Limits
 		l.SessionBytes, l.LinkBytes, l.OutgoingHigh, l.OutgoingLow = 512<<10, 256<<10, 64<<10, 32<<10
+	}
+	if p.largeFrames {
+		o.Limits.MaxFrameSize = 64 << 10
 	}
 	if p.heartbeats {
 		o.Limits.IdleTimeout = defaultLimits.IdleTimeout

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/amqp"
 	"sluice/amqp/amqptest"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
@@ -237,4 +238,16 @@ func (m *mixed) senderIsDenied() {
 	p.await(func() bool {
 		return p.outcomesAre(messaging.StateAccepted, messaging.StateRejected, messaging.StateAccepted)
 	})
+}
+
+// subscriberFallsSilent has a subscriber send no heartbeats, as in a hidden browser tab.
+func (m *mixed) subscriberFallsSilent() {
+	p := m.startProbe("an idle subscriber is told to reconnect", 1)
+	if p == nil {
+		return
+	}
+	m.sendsHeartbeats = false
+	w := p.receive(p.sites[0], fmt.Sprint("quiet", len(m.probes)), 10)
+	m.sendsHeartbeats, w.conn.expectsHangUp = true, true
+	p.await(func() bool { return w.cause != nil && w.cause.Condition == amqp.CondConnectionForced })
 }

@@ -159,6 +159,7 @@ func (m *mixed) stir() {
 	add(m.tenants, 1, m.tenantsShareNames)
 	add(m.policy, 1, m.senderIsDenied)
 	add(m.firstPolls, 2, m.workerPollsOnce)
+	add(m.heartbeats && m.departures, 1, m.subscriberFallsSilent)
 	add(m.fedTopic, 2, m.subscriberVisitsFeed)
 
 	for range m.rng.IntN(2 * len(m.kinds)) {

@@ -70,9 +70,14 @@ func (r *Request) hint(m *filter.Mistake) *links.Hint {
 }
 
 func (c *Client) selectorRefusal(selector string, a *forward.Address) *amqp.Error {
-	remedy := "give the address distribution: multicast or topic, use a linkRoute to a broker, or set ignoreSelectors: yes in the router section to receive every message"
-	if name, _ := address.ParseKey(a.Key); c.router.Treatment(name).Distribution == forward.Multicast {
+	const otherwise = ", use a linkRoute to a broker, or set ignoreSelectors: yes in the router section to receive every message"
+	remedy := "give the address distribution: multicast or topic" + otherwise
+	name, _ := address.ParseKey(a.Key)
+	switch t := c.router.Treatment(name); {
+	case t.Distribution == forward.Multicast:
 		remedy = "the configured distribution takes effect once all links of the address have closed"
+	case t.WorkQueue || t.Ingress != t.Egress: // a topic would discard the messages that have to wait
+		remedy = "send each kind of message to a queue of its own" + otherwise
 	}
 	return amqp.Errorf(amqp.CondNotImplemented, "the router does not support the selector %.200q on a %s address; %s", selector, a.Distribution, remedy)
 }

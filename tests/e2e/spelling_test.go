@@ -174,3 +174,53 @@ func TestProblems_AdviceIsValidConfiguration(t *testing.T) {
 		}
 	})
 }
+
+// A topic discards messages while it has no receiver, so no advice may make one of a work queue or waypoint.
+func TestProblems_QueueStaysAQueue(t *testing.T) {
+	sections := []config.Address{
+		{Prefix: "jobs", WorkQueue: true}, {Prefix: "jobs/plain"}, {Pattern: "site/*/ordered", SingleActive: true}, {Prefix: "stored", EgressPhase: 1},
+		{Prefix: "t", Distribution: config.Topic},
+	}
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{Addresses: sections})
+		for _, c := range []struct {
+			source     string
+			capability amqp.Symbol
+			queue      string
+		}{
+			{"jobs/*", "", "jobs"}, {"jobs/+", "", "jobs"}, {"*/north", "", "jobs"}, {"#", "", "jobs"}, {"site/a/#", "", "site/*/ordered"},
+			{"jobs", "topic", "jobs"}, {"jobs/a", "shared", "jobs"}, {"$share/g/jobs", "", "jobs"}, {"topic://jobs", "", "jobs"},
+			{"*/*/x/+", "", "jobs"}, {"$queue/stored", "", "stored"}, {"topic://stored", "", "stored"},
+			{"site/a/" + strings.Repeat("x", 100), "shared", "site/*/ordered"},
+			{"jobs/plain", "shared", ""}, {"site/*/other", "", ""},
+		} {
+			in, attach := r.Connect("in"), Receiving("in", 0, c.source)
+			if c.capability != "" {
+				attach.Source.Capabilities = []amqp.Symbol{c.capability}
+			}
+			in.Attach(attach)
+			wait(2)
+			p := r.Inside().Problems()
+			if len(p) != 1 || strings.Contains(p[0].Advice, "distribution: topic") != (c.queue == "") ||
+				strings.Contains(p[0].Advice, `section "`+c.queue+`" is for queues`) == (c.queue == "") {
+				t.Errorf("%s: %+v", c.source, p)
+			}
+			in.Goodbye()
+		}
+		for _, source := range []string{"jobs", "stored"} {
+			in, attach := r.Connect("in"), Receiving("in", 0, source)
+			attach.Source.Filter = filterSetOf(jmsSelectorCode, "a = 1")
+			in.Write(attach)
+			if d := in.Until("the selector is refused", "detach"); !strings.Contains(fmt.Sprint(d), "address; send each kind of message to a queue") {
+				t.Errorf("%s: %v", source, d)
+			}
+		}
+	})
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{Addresses: sections[:1]})
+		r.Receiver("in", "jobs/*", 10)
+		r.Connect("out").Attach(Sending("out", 0, "jobs/north"))
+		wait(25)
+		wantAdvice(t, "the sender's problem", r, measure.NoReceivers, `The receiver at "jobs/*" gets nothing. The address section "jobs" is for queues`)
+	})
+}

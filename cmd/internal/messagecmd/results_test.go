@@ -18,9 +18,9 @@ import (
 
 func TestSubscriptionMustBeConfirmed(t *testing.T) {
 	const (
-		notShared  = `4: "q" has no shared subscriptions; give the address distribution: topic, or omit --share`
-		noSelector = `4: selectors are not applied on "q"; give the address distribution: multicast or topic, or omit --selector`
-		noSQL      = `4: SQL filters are not applied on "q"; give the address distribution: multicast or topic, or omit --sql`
+		notShared  = `4: "q" has no shared subscriptions; omit --share, or use an address that has distribution: topic`
+		noSelector = `4: selectors are not applied on "q"; omit --selector, or use an address that has distribution: multicast or topic`
+		noSQL      = `4: SQL filters are not applied on "q"; omit --sql, or use an address that has distribution: multicast or topic`
 	)
 	withoutSource := frames.Attach{}
 	plain := frames.Attach{Source: &messaging.Source{}}

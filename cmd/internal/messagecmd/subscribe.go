@@ -52,11 +52,11 @@ func (s subscription) confirm(reply *frames.Attach, address string) error {
 	source := reply.Source
 	switch {
 	case s.share != "" && !slices.Contains(reply.OfferedCapabilities, "SHARED-SUBS") && (source == nil || !slices.Contains(source.Capabilities, "shared")):
-		return command.Messagesf("%q has no shared subscriptions; give the address distribution: topic, or omit --share", address)
+		return command.Messagesf("%q has no shared subscriptions; omit --share, or use an address that has distribution: topic", address)
 	case s.selector != "" && (source == nil || !strings.Contains(string(source.Filter), s.selector)):
-		return command.Messagesf("selectors are not applied on %q; give the address distribution: multicast or topic, or omit --selector", address)
+		return command.Messagesf("selectors are not applied on %q; omit --selector, or use an address that has distribution: multicast or topic", address)
 	case s.sql != "" && (source == nil || !strings.Contains(string(source.Filter), s.sql)):
-		return command.Messagesf("SQL filters are not applied on %q; give the address distribution: multicast or topic, or omit --sql", address)
+		return command.Messagesf("SQL filters are not applied on %q; omit --sql, or use an address that has distribution: multicast or topic", address)
 	}
 	return nil
 }

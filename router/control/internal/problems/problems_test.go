@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/control/internal/refusals"
 	"sluice/router/control/measure"
@@ -21,6 +22,8 @@ type directory struct{ lookups int }
 func (*directory) Section(name string) (topic, configured bool) {
 	return strings.HasPrefix(name, "t/"), strings.HasPrefix(name, "t/")
 }
+
+func (*directory) Queue(address.Pattern) string { return "" }
 
 func (*directory) LinkRouted(string) bool { return false }
 

@@ -41,7 +41,7 @@ func checkPattern(pattern string) *amqp.Error {
 		case word == "":
 			mistake = "a word is missing"
 			if t := spelling.Translate(pattern, func(string) bool { return false }); t.Scheme {
-				mistake += fmt.Sprintf("; write %q, and make that a topic", &t)
+				mistake += fmt.Sprintf("; write %q, which works only for topics", &t)
 			}
 		case rest == "":
 			return nil

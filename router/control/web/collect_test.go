@@ -39,7 +39,7 @@ func want(t *testing.T, got, want string) {
 // The busiest addresses have series of their own, temporary ones never.
 func TestAddressSeries(t *testing.T) {
 	s := measure.Snapshot{Ingress: 112, Egress: 100, ByAddress: []measure.Address{
-		{Name: "busy", In: 100, Out: 90, Waiting: 3, Gate: 1},
+		{Name: "busy", In: 100, Out: 90, Waiting: 3, Gate: 1, Consumers: 1},
 		{Name: "idle", In: 2},
 		{Name: "temp.1", Temporary: true, In: 1000},
 		{Name: "less", In: 10, Out: 10},

@@ -106,10 +106,30 @@ func TestCountersNeverFall(t *testing.T) {
 	}
 }
 
-// An autoscaler has to see a backlog that has no receiver, however busy other addresses are.
+// Queues without a worker and the busiest addresses do not displace each other. A queue keeps its count when it changes
+// between the two groups, and the sum of the others never falls.
 func TestFoldKeepsUnattendedRows(t *testing.T) {
-	rows := []Row{{Labels: []string{"busy"}, Activity: 1000}, {Labels: []string{"jobs"}, Activity: 1, unattended: true}}
-	if shown, _, _ := newFolder(1, 0).fold(rows, nil, time.Now()); shown[0].Labels[0] != "jobs" {
-		t.Errorf("%q has the only series", shown[0].Labels[0])
+	f, now := newFolder(1, 1), time.Unix(0, 0)
+	waiting := func(name string, n uint64) Row {
+		r := row(name, n)
+		r.unattended = true
+		return r
+	}
+	for i, step := range []struct {
+		rows  []Row
+		total uint64
+		want  string
+	}{
+		{[]Row{row("busy", 1000), row("calm", 10), waiting("p", 1), waiting("q", 2)}, 1013, "busy=1000 q=2 other=11"},
+		{[]Row{row("busy", 1000), row("calm", 10), waiting("p", 3), waiting("q", 2)}, 1015, "busy=1000 q=2 other=13"},
+		{[]Row{row("busy", 1000), row("calm", 10), waiting("p", 3), row("q", 7)}, 1020, "busy=1000 p=3 other=18"},
+		{[]Row{row("busy", 1000), row("calm", 10), row("p", 3), waiting("q", 8)}, 1021, "busy=1000 q=8 other=18"},
+		{[]Row{waiting("busy", 1001), row("calm", 10), row("p", 3), waiting("q", 8)}, 1022, "busy=1001 calm=10 other=18"},
+	} {
+		now = now.Add(15 * time.Second)
+		shown, other, _ := f.fold(step.rows, []uint64{step.total}, now)
+		if got := fmt.Sprint(shownAs(shown), "other=", other.Counters[0]); got != step.want {
+			t.Errorf("step %d: got %q, want %q", i, got, step.want)
+		}
 	}
 }

@@ -161,3 +161,27 @@ func TestProblems_RefusedTopic(t *testing.T) {
 		wantProblems(t, "the rules allow it", e)
 	})
 }
+
+// An edge router retries a refused link at growing intervals. A client that attaches in between is affected too.
+func TestProblems_RefusedTopicOfAReturningClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := topicOptions
+		o.Vhosts = everybody(func(g *config.Group) { g.Sources, g.Targets = []string{"_edge/E"}, []string{"open"} })
+		m := bubble.NewMesh(t, o, "A")
+		e := m.AddEdge(topicOptions, "E")
+		e.Join(m.Router("A"))
+		m.Settle()
+		jms := Sending("jms", 2, "news")
+		jms.Target.Target.Capabilities = []amqp.Symbol{"topic"}
+		for _, stay := range []int{70, 0} {
+			client := e.Connect("client")
+			client.Write(Receiving("in", 0, "t/in"), Sending("out", 1, "t/out"), jms)
+			wait(2)
+			wantProblems(t, "the client has attached", e, "refused-topic t/in", "refused-topic news", "refused-topic t/out")
+			wait(stay)
+			client.Goodbye()
+			wait(2)
+			wantProblems(t, "the client has gone", e)
+		}
+	})
+}

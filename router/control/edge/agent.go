@@ -238,7 +238,11 @@ func (a *Agent) take(now time.Time) {
 	a.mu.Unlock()
 	for p, u := range local {
 		a.engine.Step(now, Local{p.Proxy, u.has, p.beside, u.all})
-		if !u.has && !p.beside {
+		switch {
+		case p.beside:
+		case u.has:
+			a.recallRefusal(p.Proxy)
+		default:
 			a.forgetRefusal(p.Proxy)
 		}
 	}
@@ -251,6 +255,7 @@ func (a *Agent) take(now time.Time) {
 		}
 		a.trackRefusal(n)
 		a.engine.Step(now, n.event)
+		a.keepReason(n)
 	}
 	for _, f := range next {
 		a.behind = append(a.behind, follower{a.engine.worked + uint64(len(a.engine.work)), f})

@@ -11,7 +11,8 @@ import (
 type backoff struct {
 	until  time.Time
 	delay  time.Duration
-	denied bool // the interior router's policy has refused the proxy
+	denied bool   // the interior router's policy has refused the proxy
+	reason string // why the interior router has refused the proxy; empty if it has not. The Agent sets it.
 }
 
 // denied is the Lost event for a proxy that the interior router's policy forbids.
@@ -57,7 +58,7 @@ func (e *Engine) lost(ev Lost, isDenied bool) {
 	if last := s.backoff[d]; last != nil {
 		delay = min(2*last.delay, lostMost)
 	}
-	s.backoff[d] = &backoff{e.now.Add(delay), delay, isDenied}
+	s.backoff[d] = &backoff{until: e.now.Add(delay), delay: delay, denied: isDenied}
 	e.awaitBackoffs(ev.Proxy.Key, s)
 }
 

@@ -62,6 +62,33 @@ func reason(refusal *amqp.Error) string {
 	return fmt.Sprintf("%.400s", cmp.Or(refusal.Description, string(refusal.Condition)))
 }
 
+// keepReason stores the reason for a refusal with the backoff that the engine has just begun for it.
+func (a *Agent) keepReason(n news) {
+	lost, isLost := n.event.(Lost)
+	if ev, ok := n.event.(denied); ok {
+		lost, isLost = ev.Lost, true
+	}
+	if s := a.engine.proxy(lost.Uplink, lost.Proxy); isLost && s != nil && n.refusal != nil {
+		s.backoff[lost.Proxy.Direction].reason = reason(n.refusal)
+	}
+}
+
+// recallRefusal lists a proxy as refused again if a client needs it during its backoff. Otherwise the refusal would stay hidden
+// until the next attempt, which a short-lived client never sees.
+func (a *Agent) recallRefusal(p uplink.Proxy) {
+	b := a.engine.addresses[p.Key].backoff[p.Direction]
+	if b == nil || b.reason == "" {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	r := Refusal{Proxy: p, Reason: b.reason}
+	if b.denied {
+		r.Forbidden = cmp.Or(a.refusals[p].Forbidden, time.Now())
+	}
+	a.refusals[p] = r
+}
+
 func (a *Agent) forgetRefusal(p uplink.Proxy) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -224,3 +224,83 @@ func TestProblems_QueueStaysAQueue(t *testing.T) {
 		wantAdvice(t, "the sender's problem", r, measure.NoReceivers, `The receiver at "jobs/*" gets nothing. The address section "jobs" is for queues`)
 	})
 }
+
+var advisedRoute = regexp.MustCompile(`linkRoute section (\{.*?\})`)
+
+// Artemis's ADDRESS::QUEUE misses the link route for ADDRESS. The advised section takes the receiver to the broker.
+func TestProblems_QualifiedQueue(t *testing.T) {
+	for _, c := range []struct {
+		route                    config.LinkRoute
+		tenant, source, atBroker string
+	}{
+		{config.LinkRoute{Prefix: "orders", Direction: "out"}, "", "orders::billing", "orders::billing"},
+		{config.LinkRoute{Prefix: "orders", Direction: "in"}, "", "orders::eu/billing", "orders::eu/billing"},
+		{config.LinkRoute{Pattern: "*.orders", Direction: "out", AddExternalPrefix: "jms."}, "", "eu.orders::billing", "jms.eu.orders::billing"},
+		{config.LinkRoute{Prefix: "acme/orders", Direction: "out", DelExternalPrefix: "acme/"}, "acme", "orders::billing", "orders::billing"},
+	} {
+		for _, path := range []string{"standalone", "interior", "edge", "edge that asks"} {
+			t.Run(c.source+" "+path, bubbles(func(t *testing.T) {
+				o := bubble.Options{Listener: config.Listener{MultiTenant: c.tenant != "", PolicyVhost: c.tenant}}
+				var near, far *bubble.Router
+				if path == "standalone" {
+					near = bubble.New(t, o)
+					far = near
+				} else {
+					m := bubble.NewMesh(t, o, "A", "B").Line()
+					near, far = m.Router("A"), m.Router("B")
+					if path != "interior" {
+						near = m.AddEdge(o, "E")
+						near.Join(m.Router("A"))
+					}
+					if path != "edge that asks" {
+						addRoutes(t, near, c.route)
+					}
+					if path == "edge" {
+						addRoutes(t, m.Router("A"), c.route)
+					}
+				}
+				route := c.route
+				route.ContainerID = "broker"
+				addRoutes(t, far, route)
+				broker := far.Broker("broker")
+				wait(5)
+				near.Receiver("unrelated", "other::billing", 10)
+				in := near.Receiver("in", c.source, 10)
+				wantAdvice(t, "a sender may still come", near, "", "")
+				wait(20)
+				wantAdvice(t, "nothing has arrived", near, measure.WrongSpelling, "linkRoute section {")
+				if t.Failed() {
+					return
+				}
+				section := advisedRoute.FindStringSubmatch(near.Inside().Problems()[0].Advice)[1]
+
+				out := publishOn(near.Connect("out"), c.source)
+				wantAdvice(t, "the address has a sender", near, "", "")
+				wait(20)
+				wantAdvice(t, "it still has one", near, "", "")
+				out.send(true, &messaging.Message{})
+				in.Until("the address is an ordinary one", "transfer")
+				out.Goodbye()
+				wait(20)
+				wantAdvice(t, "it has had a message", near, "", "")
+				in.Goodbye()
+
+				loaded, problems := config.LoadAs("a.yaml", "linkRoute: ["+section+"]\n", config.Options{})
+				if problems.Mistakes() > 0 {
+					t.Fatalf("%s: %v", section, problems)
+				}
+				advised := loaded.LinkRoutes[0]
+				if near != far { // only the broker's router knows these settings
+					advised.ContainerID, advised.AddExternalPrefix, advised.DelExternalPrefix = "broker", c.route.AddExternalPrefix, c.route.DelExternalPrefix
+				}
+				addRoutes(t, far, advised)
+				wait(5)
+				near.Connect("in").Write(Receiving("in", 0, c.source))
+				begin, channel := Begin(), broker.Until("the router begins a session", "begin").Channel
+				begin.RemoteChannel, begin.HasRemoteChannel = channel, true
+				broker.Write(On(0, begin))
+				broker.Until("the receiver reaches the broker", "attach ~"+c.atBroker)
+			}))
+		}
+	}
+}

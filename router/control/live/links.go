@@ -39,6 +39,8 @@ type knownLink struct {
 	unsent  int64
 	stream  links.StreamWait
 
+	lookup *routeLookup // nil unless it is a receiver of ADDRESS::QUEUE at an edge router
+
 	unsettledLimit int64
 	jobTime        time.Duration // of its address, while its receiver has a message
 

@@ -211,6 +211,57 @@ func TestForbiddenAddressAtASite(t *testing.T) {
 	})
 }
 
+// The sender of a job that has become a dead letter waits for a reader, and not for the worker.
+func TestDeadLetterWithoutReader(t *testing.T) {
+	startSignalHandling()
+	const reason = `Jobs of "jobs" have become dead letters, and wait for a reader of "failed" to accept them`
+	for _, mesh := range []bool{false, true} {
+		t.Run(fmt.Sprint("mesh ", mesh), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPlant(t, mesh, "")
+				defer p.close()
+				p.work(100*time.Millisecond, true)
+				time.Sleep(time.Second)
+				wantSaid := func(want string, args ...string) {
+					t.Helper()
+					_, said := p.sluice(p.producerAt, append([]string{"send"}, args...)...)
+					if !strings.Contains(said, want) || strings.Contains(said, "have not settled") {
+						t.Errorf("send %q says %q, want %q", args, said, want)
+					}
+				}
+				wantSaid(reason, "jobs", "x", "--ttl", "1s", "--timeout", "5")
+				wantSaid(reason+`. No receiver for "failed"`, "--to", "jobs", "x", "--ttl", "1s", "--timeout", "25")
+
+				p.produce("jobs", "x", "--ttl", "1s")
+				time.Sleep(15 * time.Second)
+				wantLink := func(want string) {
+					t.Helper()
+					out, _ := p.sluice(p.producerAt, "stat", "links", "--stuck", "-o", "json")
+					var got []string
+					for line := range strings.Lines(out) {
+						var l struct{ LinkDir, OwningAddr, WaitReason, WaitsFor, WaitsForAddress string }
+						if err := json.Unmarshal([]byte(line), &l); err == nil && l.LinkDir == "in" && l.OwningAddr == "M0jobs" {
+							got = append(got, l.WaitReason+" "+l.WaitsFor+" "+l.WaitsForAddress)
+						}
+					}
+					if got = slices.Compact(got); !slices.Equal(got, []string{want}) {
+						t.Errorf("the senders wait for %q, want %q", got, want)
+					}
+				}
+				wantLink("dead-letter receiver M0failed")
+
+				// Dead letters fill their address, and then the queue, so that a new sender cannot send at all.
+				for range 4 {
+					p.produce("jobs", "--size", "1Mi", "--count", "100", "--ttl", "1s")
+					time.Sleep(5 * time.Second)
+				}
+				wantSaid(reason, "jobs", "x", "--timeout", "15")
+				wantLink("dead-letter receiver M0failed")
+			})
+		})
+	}
+}
+
 // A waiting sender asks only for what it may, or its questions would become a problem of their own. Nor do they count as
 // its progress.
 func TestSendCausesNoRefusals(t *testing.T) {

@@ -105,6 +105,7 @@ type sending struct {
 	timeout    time.Duration // 0: none
 	reporter   *reporter
 	address    string
+	link       string      // its name
 	diagnoser  *diagnoser  // nil if the peer cannot be asked
 	timedOut   chan string // gets the diagnosis when the timeout has expired
 	*outstanding
@@ -125,7 +126,7 @@ func (s *sending) run(ctx context.Context, conn *goamqp.Conn, address string) er
 		return notAttached(ctx, err, address)
 	}
 	s.reporter.start, s.reporter.total = time.Now(), uint64(max(s.count, 0))
-	s.address = orTo(address, s.template.standard.To)
+	s.address, s.link = orTo(address, s.template.standard.To), sender.LinkName()
 	stopProgress := s.reporter.follow(ctx, s.explain(ctx))
 	defer stopProgress()
 
@@ -136,7 +137,7 @@ func (s *sending) run(ctx context.Context, conn *goamqp.Conn, address string) er
 		s.timedOut = make(chan string, 1)
 		go watch(ctx, s.timeout, s.moved, func() {
 			cancel(errTimeout)
-			s.timedOut <- s.diagnoser.cause(interrupted, s.address) // while the link is still attached
+			s.timedOut <- s.diagnoser.cause(interrupted, s.link, s.address) // while the link is still attached
 		})
 	}
 	returned := closeIfStuck(ctx, conn)
@@ -272,7 +273,7 @@ func (s *sending) explain(ctx context.Context) func() string {
 		if own == "" {
 			return ""
 		}
-		return cmp.Or(s.diagnoser.cause(ctx, s.address), own)
+		return cmp.Or(s.diagnoser.cause(ctx, s.link, s.address), own)
 	}
 }
 

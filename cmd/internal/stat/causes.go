@@ -5,7 +5,9 @@ import (
 	"io"
 	"slices"
 
+	"sluice/cmd/internal/management"
 	"sluice/router/control/measure"
+	"sluice/router/control/schema"
 )
 
 // rootCauses removes the problems that repeat the cause of an earlier one, or that another problem explains. The console
@@ -44,7 +46,7 @@ func (p *problem) accountsFor(effect *problem) bool {
 }
 
 // Diagnose returns the heading and text of the first entry of "sluice stat problems" that concerns an address. It returns
-// "" if there is none.
+// "" if there is none. The text is escaped, because it contains names that other clients have chosen.
 func Diagnose(ctx context.Context, routers []Router, address string) (string, error) {
 	var all []*item
 	look := &Look{Options: Options{View: Problems, Format: JSON}, Out: io.Discard}
@@ -58,8 +60,39 @@ func Diagnose(ctx context.Context, routers []Router, address string) (string, er
 	})
 	for _, root := range rootCauses(all) {
 		if slices.ContainsFunc(effects, func(i *item) bool { return root.problem.accountsFor(i.problem) }) {
-			return root.problem.summary, nil
+			return management.Printable(root.problem.summary), nil
 		}
 	}
 	return "", nil
+}
+
+// maxSearchedLinks is the largest number of links at which DeadLetterWait searches a router, which has to visit all of them.
+const maxSearchedLinks = 10_000
+
+// DeadLetterWait returns the dead-letter address that holds up the sending link with this name. It returns "" if there is none,
+// or if the router does not say.
+func DeadLetterWait(ctx context.Context, c management.Caller, link string) string {
+	size := management.Query{Type: schema.Prefix + "router", Attributes: []string{"linkCount"}}
+	for page, err := range size.Run(ctx, c) {
+		if err != nil || len(page.Rows) == 0 {
+			return ""
+		}
+		if n, _ := asNumber(page.Objects()[0].Map()["linkCount"]); n > maxSearchedLinks {
+			return ""
+		}
+	}
+	own := management.Query{Type: schema.Prefix + "router.link", Wanted: []string{"linkName", "waitReason", waitsForAddress}}
+	own.Where = []management.Condition{{Attributes: []string{"linkName"}, In: []string{link}}}
+	for page, err := range own.Run(ctx, c) {
+		if err != nil {
+			return ""
+		}
+		for _, o := range page.Objects() {
+			if m := o.Map(); m["linkName"] == link && m["waitReason"] == "dead-letter" {
+				key, _ := m[waitsForAddress].(string)
+				return split(key).address
+			}
+		}
+	}
+	return ""
 }

@@ -133,10 +133,13 @@ func TestDiagnosisOfAnAddress(t *testing.T) {
 	a := agentWith("problem",
 		problem(measure.GivenUpJobs, "jobs", "given up"),
 		problem(measure.NoReceivers, "p", "nobody reads p", "cause", "p"),
+		problem(measure.StuckReceiver, "s", "a\nb\x1b[2J is stuck"),
 		problem(measure.NoReceivers, "q", "nobody reads q", "cause", "q"),
 		problem("other", "", "the broker is down", "cause", "broker", "explains", []any{"q"}),
 	)
-	for address, want := range map[string]string{"jobs": "", "well": "", "p": "Heading: nobody reads p", "q": "Heading: the broker is down"} {
+	for address, want := range map[string]string{
+		"jobs": "", "well": "", "p": "Heading: nobody reads p", "q": "Heading: the broker is down", "s": `Heading: a\nb\x1b[2J is stuck`,
+	} {
 		if got, err := Diagnose(t.Context(), []Router{{ID: "A", Node: a}}, address); got != want || err != nil {
 			t.Errorf("%s: got %q, %v; want %q", address, got, err, want)
 		}

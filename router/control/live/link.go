@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"time"
 
 	"sluice/amqp"
@@ -40,7 +41,7 @@ func (st *State) Link(id uint64) (v management.Link, ok bool) {
 	stream := st.streamWaitOf(&k)
 	st.looking.Unlock()
 	v.StreamWaitsFor = stream.cause
-	switch key := k.key(); {
+	switch key := cmp.Or(k.deadLetterKey, k.key()); {
 	case !ok || k.waits == "":
 	case k.in && k.stream.Since != 0 && (k.waits == forStream || k.waits == forReceivers):
 		if v.WaitsForAddress = stream.key; stream.peer != nil {

@@ -56,6 +56,8 @@ type knownLink struct {
 	waits    string    // what it waits for
 	since    time.Time // since when it does
 	rate     uint32    // settlements per second
+
+	deadLetterKey string // of the dead-letter address, while the reason is waitsForDeadLetter
 }
 
 // seen is what the last look has found.

@@ -12,6 +12,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/internal/problems"
 	"sluice/router/forward"
+	"sluice/router/internal/base/traffic"
 	"sluice/router/internal/forwarding/pending"
 )
 
@@ -33,6 +34,7 @@ const (
 const (
 	readsPausedForMemory  links.WaitReason = "read-paused-memory"
 	readsPausedForFilters links.WaitReason = "read-paused-filters"
+	waitsForDeadLetter    links.WaitReason = "dead-letter"
 )
 
 // A waitClass translates a reason to waitsFor.
@@ -71,10 +73,44 @@ var waitClasses = map[links.WaitReason]waitClass{
 
 // waitOf returns the attributes waitReason and waitsFor of a link, under the lock of its connection.
 func (st *State) waitOf(k *knownLink, l *links.Status) (links.WaitReason, string) {
-	if l.In {
-		return senderReason(k.conn.Driver, k.link, l), st.senderWaitsFor(k, l)
+	if !l.In {
+		return st.receiverWait(k, l)
 	}
-	return st.receiverWait(k, l)
+	reason, waits := senderReason(k.conn.Driver, k.link, l), st.senderWaitsFor(k, l)
+	k.deadLetterKey = ""
+	if to, readerWaits := st.deadLetterWait(k, waits); to != nil && !k.conn.Driver.Paused() {
+		k.deadLetterKey, reason, waits = to.Key, waitsForDeadLetter, readerWaits
+	}
+	return reason, waits
+}
+
+// deadLetterWait returns the dead-letter address that holds a sender up, or nil, and what the sender waits for there. The argument
+// waits is what it seems to wait for at its own address.
+func (st *State) deadLetterWait(k *knownLink, waits string) (*forward.Address, string) {
+	if t := k.tally.DeadLetters; t != nil {
+		to, _ := t.Of.(*forward.Address)
+		switch {
+		case to == nil:
+		case t.Waits != 0 && to.View().Destinations == 0:
+			return to, forReceiver
+		case t.Old > 0:
+			return to, st.pendingFor(t, to)
+		}
+	}
+	// While the dead-letter address is full, the jobs that were given up fill their queue, which holds up all its senders.
+	a := st.addressOf(k.key())
+	if a == nil || !slices.Contains([]string{forAddress, forCredit, forReceiver, forReceivers}, waits) {
+		return nil, ""
+	}
+	queue, _ := a.Preview().WorkQueue().(*traffic.WorkQueue)
+	if queue == nil || !queue.DeadLettersWait {
+		return nil, ""
+	}
+	to := st.addressOf("M0" + queue.DeadLetter)
+	if to != nil && to.View().Destinations == 0 {
+		return to, forReceiver
+	}
+	return to, forAddress
 }
 
 // senderReason is the reason of an incoming link, unless its connection or its pending messages have a deeper one.
@@ -99,7 +135,7 @@ func (st *State) senderWaitsFor(k *knownLink, l *links.Status) string {
 			return cmp.Or(class.waitsFor, other.unsettledFor())
 		}
 	case overdue && k.conn.Peer().Class() == links.Endpoint: // a router waits for what the next link waits for
-		return st.pendingFor(k, st.addressOf(k.key()))
+		return st.pendingFor(&k.tally, st.addressOf(k.key()))
 	case class.backlog && l.Credit > 0:
 		return ""
 	case class.backlog:
@@ -118,16 +154,16 @@ func (st *State) backlogWaitsFor(k *knownLink, l *links.Status) string {
 	case a.Gate() == links.GateFull:
 		return forAddress
 	case l.Unsettled > 0:
-		return st.pendingFor(k, a)
+		return st.pendingFor(&k.tally, a)
 	}
 	return ""
 }
 
 // pendingFor says what the messages of a sender wait for that have no outcome. Those
 // that wait at the address count before those that somebody has.
-func (st *State) pendingFor(k *knownLink, a *forward.Address) string {
+func (st *State) pendingFor(t *links.Outstanding, a *forward.Address) string {
 	old := clock.At(st.seen.looked.Add(-stuckAfter))
-	waits := k.tally.Waits != 0 && (k.tally.Waits < old || k.tally.Old == 0)
+	waits := t.Waits != 0 && (t.Waits < old || t.Old == 0)
 	if a != nil && a.Distribution == forward.Multicast {
 		waits = a.View().Waiting > 0
 	}
@@ -138,7 +174,7 @@ func (st *State) pendingFor(k *knownLink, a *forward.Address) string {
 		return forReceivers
 	case waits:
 		return forCredit
-	case k.tally.Away:
+	case t.Away:
 		return forRouter
 	}
 	return forOutcome

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,5 +39,32 @@ func TestRecipeListings(t *testing.T) {
 		if !strings.Contains(read("examples/README.md"), "](../guide/"+name+")") {
 			t.Errorf("examples/README.md does not link to %s", name)
 		}
+	}
+}
+
+// A queue with retrySeconds gives up the dead letters that its reader keeps releasing, so no file that users copy may set it.
+func TestDeadLetterQueuesHaveNoRetryPeriod(t *testing.T) {
+	texts := pages(t)
+	examples, _ := filepath.Glob("examples/*/*.yaml")
+	confs, _ := filepath.Glob("examples/*.conf")
+	for _, file := range slices.Concat(examples, confs, []string{"../cmd/internal/meshcmd/mesh.yaml"}) {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts[file] = string(data)
+	}
+	deadLetters, queues := regexp.MustCompile(`deadLetterAddress: (\w+)`), 0
+	for file, text := range texts {
+		for _, m := range deadLetters.FindAllStringSubmatch(text, -1) {
+			section := regexp.MustCompile(`prefix: ` + m[1] + `\b(?:[^}\n]|\n +\w)*`).FindString(text)
+			queues += min(len(section), 1)
+			if strings.Contains(section, "retrySeconds") {
+				t.Errorf("%s: %s", file, section)
+			}
+		}
+	}
+	if queues < 5 {
+		t.Errorf("found only %d dead-letter queues", queues)
 	}
 }

@@ -46,13 +46,13 @@ func TestAutoLink_WithoutWaypoint(t *testing.T) {
 }
 
 func TestAutoLink_FeedsMulticastInAMesh(t *testing.T) {
-	const released, discarded = "are released, and count towards the delivery limit", "a topic can accept and discard them"
+	const released = "are released, and count towards the delivery limit"
 	for _, c := range []struct {
 		router, section, direction string
 		warning                    string
 	}{
 		{"mode: interior", "prefix: q, distribution: multicast", "in", released},
-		{"mode: edge", "pattern: '*.a', distribution: topic", "in", discarded},
+		{"mode: edge", "pattern: '*.a', distribution: topic", "in", released},
 		{"mode: interior, defaultDistribution: multicast", "prefix: other", "in", released},
 		{"mode: interior, defaultDistribution: multicast", "prefix: q, distribution: balanced", "in", ""},
 		{"mode: interior", "prefix: q, distribution: multicast", "out", ""},

@@ -103,20 +103,16 @@ func (b *builder) checkAutoLinks() {
 // checkMulticastFeeds warns of auto-links that take more from a queue than receivers ask for: a multicast address
 // does not know the credit of receivers at other routers.
 func (b *builder) checkMulticastFeeds(tree *address.Tree[*Address]) {
+	kinds := map[Distribution]string{Multicast: "multicast address", Topic: "topic"}
 	for _, l := range b.config.AutoLinks {
 		distribution := b.config.Router.DefaultDistribution
 		if a, ok := tree.Match(address.Parse(l.Address, address.Identity{}).Text); ok {
 			distribution = a.Distribution
 		}
-		switch {
-		case l.In && distribution == Multicast:
-			b.warn(l.Pos, "this autoLink feeds the multicast address %s in a mesh, which can make RabbitMQ delete messages: "+
+		if kind := kinds[distribution]; l.In && kind != "" {
+			b.warn(l.Pos, "this autoLink feeds the %s %s in a mesh, which can make RabbitMQ delete messages: "+
 				"messages that receivers at other routers do not take are released, and count towards the delivery limit. "+
-				"Use distribution: balanced or a linkRoute, or remove the queue's delivery limit", quoted(l.Address))
-		case l.In && distribution == Topic:
-			b.warn(l.Pos, "this autoLink feeds the topic %s in a mesh, which can make any broker delete messages: "+
-				"the router fetches messages in advance, and a topic can accept and discard them when a subscriber leaves. "+
-				"If the broker must keep them, use distribution: balanced or a linkRoute", quoted(l.Address))
+				"Use distribution: balanced or a linkRoute, or remove the queue's delivery limit", kind, quoted(l.Address))
 		}
 	}
 }

@@ -1,0 +1,54 @@
+package configcmd
+
+import (
+	"fmt"
+
+	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/command"
+	"sluice/router/address"
+	"sluice/router/control/config"
+)
+
+// A checkNote points out a valid setting with a risk. Unlike a warning, it does not count for --strict, and the router does
+// not log it.
+type checkNote struct {
+	Pos  config.Position `json:"position"`
+	Text string          `json:"text"`
+}
+
+func printNotes(c *cli.Context, notes []checkNote) {
+	for _, n := range notes {
+		command.Notef(c, "%v: note: %s", n.Pos, n.Text)
+	}
+}
+
+// autoLinkNotes returns a note for each auto-link at which a broker can miss or delete messages.
+func autoLinkNotes(cfg *config.Config) (notes []checkNote) {
+	var distributions address.Tree[config.Distribution]
+	for i := range cfg.Addresses {
+		distributions.Insert(cfg.Addresses[i].Match, cfg.Addresses[i].Distribution)
+	}
+	exchanges := make(map[address.Address]bool)
+	for _, x := range cfg.Exchanges {
+		exchanges[address.Parse(x.Address, address.Identity{}).WithPhase('0'+byte(x.Phase))] = true
+	}
+	for _, l := range cfg.AutoLinks {
+		served := l.Serves(address.Identity{})
+		distribution, found := distributions.Match(served.Text)
+		if !found {
+			distribution = cfg.Router.DefaultDistribution
+		}
+		switch {
+		case l.In && exchanges[served]:
+			notes = append(notes, checkNote{l.Pos, fmt.Sprintf("this autoLink feeds the exchange at %q. While a binding has no receiver, "+
+				"the router can fetch and release the same messages in a loop, until the broker's delivery limit deletes them. "+
+				"Keep the receivers attached, or remove the queue's delivery limit", l.Address)})
+		case !l.In && distribution == config.Topic:
+			notes = append(notes, checkNote{l.Pos, fmt.Sprintf("this autoLink sends the topic %q to a broker. While the broker is down, "+
+				"the topic accepts messages that the broker never gets. "+
+				"If the broker must store every message, replace distribution: topic with waypoint: yes", l.Address)})
+		}
+	}
+	return notes
+}

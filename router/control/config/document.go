@@ -107,6 +107,7 @@ func (s *source) at(offset int) Position {
 type reporter struct {
 	mistakes Problems
 	warnings Problems
+	secrets  secretTracker
 
 	confByAnyName bool // the .conf syntax is no mistake in a file that is named for another
 }
@@ -119,6 +120,9 @@ func (r *reporter) full() bool { return len(r.mistakes) > maxMistakes }
 func (r *reporter) add(p Problem) {
 	if r.full() {
 		return
+	}
+	if r.secrets.hides(p.Pos) {
+		p = Problem{Pos: p.Pos, Warning: p.Warning, Text: hiddenText}
 	}
 	if !p.Warning && len(r.mistakes) == maxMistakes {
 		p = Problem{Pos: p.Pos, Text: "there are too many errors; the rest are not shown"}

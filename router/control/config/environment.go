@@ -4,6 +4,8 @@ import (
 	"os"
 	"regexp"
 	"strings"
+
+	"sluice/router/control/files"
 )
 
 // environmentVariable is where a file wants an environment variable: ${POD_NAME}. Names in lower case, such as ${user}, are for others. With
@@ -21,14 +23,14 @@ func expand(sections []section, r *reporter) []section {
 
 func expandAttrs(attrs []attr, r *reporter) {
 	for i := range attrs {
-		expandValue(&attrs[i].value, r)
+		expandValue(&attrs[i].value, files.IsSecret(attrs[i].name), r)
 	}
 }
 
-func expandValue(v *value, r *reporter) {
+func expandValue(v *value, secret bool, r *reporter) {
 	expandAttrs(v.attrs, r)
 	for i := range v.items {
-		expandValue(&v.items[i], r)
+		expandValue(&v.items[i], secret, r)
 	}
 	if v.kind != textValue || !strings.Contains(v.text, "${") {
 		return
@@ -39,8 +41,12 @@ func expandValue(v *value, r *reporter) {
 		}
 		name := found[2 : len(found)-1]
 		text, ok := os.LookupEnv(name)
-		if !ok {
-			v.unresolved = true
+		v.unresolved = v.unresolved || !ok
+		switch {
+		case ok:
+		case secret && found != v.text: // the name may be a part of the password
+			r.mistake(v.pos, "an environment variable in this password is not set; use $${ if you mean the text ${")
+		default:
 			r.mistake(v.pos, "the environment variable %[1]s is not set; use $${%[1]s} if you mean the text ${%[1]s}", name)
 		}
 		return text

@@ -135,6 +135,7 @@ func parseText(file, text string, r *reporter) []section {
 		text = unicodeLineEnds.Replace(text)
 	}
 	src := newSource(file, text)
+	r.secrets.afterSecret = false
 	named := confSyntax
 	switch ext := strings.ToLower(filepath.Ext(file)); ext {
 	case ".json", ".yaml", ".conf":

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -41,8 +42,6 @@ type confParser struct {
 	open *section  // the section that lines belong to, or nil
 	maps []openMap // the nested maps open in it, outermost first
 	skip bool      // the section has no usable header: its lines are only parsed
-
-	afterSecret bool // the latest attribute is a password
 
 	crowded Problems // sections that have attributes behind their {
 }
@@ -88,6 +87,9 @@ func isBlank(b byte) bool { return b == ' ' || b == '\t' || b == '\r' || b == '\
 func (p *confParser) line(start, end int) (after int) {
 	text := p.src.text[start:end]
 	name, rest := cutWord(text)
+	if text != "" && text[0] != '}' && text[0] != '#' {
+		p.report.secrets.noteName(cmp.Or(name, text), p.src.at(start))
+	}
 	if colon := trimLeft(rest); strings.HasPrefix(colon, ":") && name != "" {
 		valueText := trimLeft(colon[1:])
 		if spaced := strings.TrimLeft(colon[1:], asciiSpace); files.IsSecret(name) && spaced != colon[1:] && !strings.HasPrefix(valueText, `"`) {
@@ -99,6 +101,7 @@ func (p *confParser) line(start, end int) (after int) {
 	switch name, rest = cutWord(text); {
 	case text == "":
 	case text == "}" || text == "},":
+		p.report.secrets.afterSecret = false
 		p.close(start)
 	case name != "" && trimLeft(rest) == "{":
 		p.section(name, p.src.at(start))
@@ -118,7 +121,6 @@ func (p *confParser) line(start, end int) (after int) {
 // named parses "name: value", whose value begins at offset start.
 func (p *confParser) named(name string, pos Position, start, end int) (after int) {
 	text := p.src.text[start:end]
-	p.afterSecret = files.IsSecret(name)
 	switch {
 	case strings.HasPrefix(text, `"`):
 		return p.quotedValue(name, pos, start, end)
@@ -244,7 +246,6 @@ func (p *confParser) openMap(name string, pos Position, start int) {
 
 // close handles a line that is a closing brace.
 func (p *confParser) close(start int) {
-	p.afterSecret = false
 	switch {
 	case len(p.maps) > 0:
 		m := p.maps[len(p.maps)-1]
@@ -298,8 +299,6 @@ func (p *confParser) badLine(start int, name, rest string) {
 	switch err := files.CheckUTF8(cutComment(p.lineText(start))); {
 	case err != nil:
 		p.report.mistake(pos, "%v", err)
-	case p.afterSecret && ownersOf(name) == nil && !strings.HasPrefix(rest, "{"): // perhaps the rest of the password
-		p.report.mistake(pos, "this line must have the form NAME: VALUE; a password must be on one line with its name")
 	case name == "" && strings.HasPrefix(p.src.text[start:], "{"):
 		p.report.mistake(pos, "{ must be on the same line as the name of the section")
 		p.reopen()

@@ -114,6 +114,7 @@ func (j *jsonParser) fail(expected string) bool {
 		j.report.mistake(pos, "there must be %s here; put a password in double quotes, and write a quote in it as \\\"", expected)
 		return false
 	case word != "" && expected == aName:
+		j.report.secrets.noteName(word, pos)
 		j.report.mistake(pos, "names must be in double quotes; use %s", quoted(word))
 		return false
 	case word != "" && expected == aValue:
@@ -263,7 +264,8 @@ func (j *jsonParser) mapValue(v value, depth int) (value, bool) {
 		if a.name, ok = j.str(); !ok {
 			return v, false
 		}
-		j.secret = files.IsSecret(a.name)
+		j.report.secrets.noteName(a.name, a.pos)
+		j.secret = j.report.secrets.afterSecret
 		if !j.take(':') {
 			return v, j.fail("a colon")
 		}
@@ -274,6 +276,7 @@ func (j *jsonParser) mapValue(v value, depth int) (value, bool) {
 			v.attrs = append(v.attrs, a)
 		}
 	}
+	j.report.secrets.afterSecret = false
 	return v, true
 }
 

@@ -20,11 +20,12 @@ const asciiSpace = " \t\f\v"
 var unicodeLineEnds = strings.NewReplacer("\u0085", "\n", "\u2028", "\n", "\u2029", "\n")
 
 var (
-	secretValue = regexp.MustCompile(`(?is)((?:pass?wo?r?d|secret)["'”’]?(?:[\s\p{Z}]*[:=]|[\s\p{Z}])[\s\p{Z}]*|\b(?:pass|literal):).+`)
+	secretValue = regexp.MustCompile(`(?is)((?:pass?wo?r?d|secret)["'”’]?(?:[\s\p{Z}]*[:=]|[\s\p{Z}])[\s\p{Z}]*|\b(?:pass|literal):|\s\S*?(?:pass?wo?r?d|secret)).+`)
 	urlPassword = regexp.MustCompile(`([^\s:/]*:)[^\s/]\S*@`)
 )
 
-// redact hides anything that looks like a password in text that an error message is about to quote.
+// redact hides anything that looks like a password in text that an error message is about to quote. That includes a line
+// that YAML has joined to the preceding value, whatever follows the name of the password there.
 func redact(text string) string {
 	return urlPassword.ReplaceAllString(secretValue.ReplaceAllString(text, "${1}…"), "${1}…@")
 }
@@ -44,6 +45,7 @@ func checkText(sections []section, r *reporter) []section {
 }
 
 func checkValueText(name string, v value, r *reporter) {
+	r.secrets.noteValue(name, v)
 	first, _ := utf8.DecodeRuneInString(v.text)
 	last, _ := utf8.DecodeLastRuneInString(v.text)
 	if err := files.CheckUTF8(v.text); err != nil && !files.IsSecret(name) && !pathName.MatchString(name) {

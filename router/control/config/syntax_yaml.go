@@ -21,7 +21,7 @@ func parseYAML(src *source, r *reporter) (sections []section) {
 		return nil
 	}
 	for _, doc := range docs {
-		sections = append(sections, sectionsOf(yamlValue(src.file, doc), r)...)
+		sections = append(sections, sectionsOf(yamlValue(src.file, doc, &r.secrets), r)...)
 	}
 	return sections
 }
@@ -31,7 +31,7 @@ var yamlKinds = [...]valueKind{
 	files.YAMLBoolean: booleanValue, files.YAMLList: listValue, files.YAMLMap: mapValue,
 }
 
-func yamlValue(file string, y *files.YAMLValue) value {
+func yamlValue(file string, y *files.YAMLValue, secrets *secretTracker) value {
 	v := value{kind: yamlKinds[y.Kind], pos: Position{File: file, Line: y.Line, Column: y.Column}, text: y.Text}
 	switch y.Kind {
 	case files.YAMLBlockText:
@@ -39,13 +39,17 @@ func yamlValue(file string, y *files.YAMLValue) value {
 	case files.YAMLList:
 		v.items = make([]value, len(y.Values))
 		for i, item := range y.Values {
-			v.items[i] = yamlValue(file, item)
+			v.items[i] = yamlValue(file, item, secrets)
 		}
 	case files.YAMLMap:
 		v.attrs = make([]attr, len(y.Keys))
 		for i := range y.Keys {
-			key := yamlValue(file, y.Keys[i])
-			v.attrs[i] = attr{name: key.text, pos: key.pos, value: yamlValue(file, y.Values[i])}
+			key := yamlValue(file, y.Keys[i], secrets)
+			if len(y.Values[i].Values) > 0 && key.pos.Column == 1 { // a section, and not the rest of a password
+				secrets.afterSecret = false
+			}
+			secrets.noteName(key.text, key.pos)
+			v.attrs[i] = attr{name: key.text, pos: key.pos, value: yamlValue(file, y.Values[i], secrets)}
 		}
 	}
 	return v

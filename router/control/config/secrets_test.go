@@ -1,0 +1,86 @@
+package config
+
+import (
+	"strings"
+	"testing"
+)
+
+// secretLayouts are files with a password. S is its section, P the preceding attribute, and % the password with its name.
+var secretLayouts = map[string]string{
+	"x.conf":     "S {\n  P: 1\n  %\n  name: n\n}\n",
+	"last.conf":  "S {\n  %\n}\nlog {\n  module: DEFAULT\n}\n",
+	"block.yaml": "S:\n  P: 1\n  %\n  name: n\n",
+	"list.yaml":  "S:\n- P: 1\n  %\n",
+	"flow.yaml":  "S: [{P: 1, %, name: n}]\n",
+	"last.yaml":  "S: {%}\n",
+	"x.json":     `{"S": {"P": 1, %, "name": "n"}}`,
+	"pairs.json": "[[\"S\", {\n%\n}]]",
+}
+
+// mistypedSecrets returns the ways to mistype an attribute with the password Qzx7Wvk9.
+func mistypedSecrets(name string) (lines []string) {
+	inside := strings.Fields(`, ,, : ; # " ' "," ": ":" ", '' \ \" { } [ ] }, },{ ,{ ,[ ] ], ,* ,& ,! ,? ,Qzx7, ,Qzx7: ${Q} $ % @ | = - “`)
+	inside = append(inside, " ", ", ", ": ", " #", "\t", "\n", "\n  ", "\n    ", "\n- ", "\n}", ",\n  ", "\n  Qzx7: ", "\nQzx7: ", "\n  Qzx7 ", ", Qzx7: ", "${QZX7}")
+	for _, key := range []string{name, `"` + name + `"`} {
+		for _, quote := range []string{"", `"`, "'"} {
+			for _, text := range inside {
+				lines = append(lines, key+": "+quote+"Qzx7"+text+"Wvk9"+quote, key+": "+quote+text+"Wvk9"+quote)
+			}
+		}
+	}
+	for _, key := range []string{name, `"` + name + `"`, `"` + name, name + `"`, "  " + name, "'" + name + "'", "//" + name, name[:len(name)-2] + "d"} {
+		for _, colon := range []string{"", " ", ":", "::", ";", "; ", "=", " = ", ",", ", ", ".", "-", " - ", "：", ":\n", "\n", ": ", ": {", ": ["} {
+			for _, value := range []string{"Qzx7Wvk9", `"Qzx7Wvk9"`, `Qzx7Wvk9"`, `"Qzx7Wvk9`, "Qzx7,Wvk9", "Qzx7,Qzx7}", "“Qzx7 Wvk9”"} {
+				lines = append(lines, key+colon+value)
+			}
+		}
+	}
+	return lines
+}
+
+func TestMistypedPasswordsAreNeverQuoted(t *testing.T) {
+	failures := 0
+	for i, secret := range [][3]string{
+		{"connector", "cost", "saslPassword"}, {"sslProfile", "ciphers", "password"}, {"proxyProfile", "host", "password"}, {"user", "name", "password"},
+	} {
+		for file, layout := range secretLayouts {
+			for j, line := range mistypedSecrets(secret[2]) {
+				if j%4 != i { // each attribute gets another sample, which keeps the test quick
+					continue
+				}
+				text := strings.NewReplacer("S", secret[0], "P", secret[1], "%", line).Replace(layout)
+				r := new(reporter)
+				sections := expand(parseText(file, text, r), r)
+				if secret[0] == userSection {
+					(&meshLoader{reporter: r}).load(file, sections)
+				} else {
+					assemble(sections, Options{ID: "R"}, r)
+				}
+				got := strings.ToLower(append(r.mistakes, r.warnings...).Error())
+				if strings.Contains(got, "qzx7") || strings.Contains(got, "wvk9") {
+					failures++
+					t.Errorf("%q:\n%s", text, got)
+				}
+				if failures > 20 {
+					t.FailNow()
+				}
+			}
+		}
+	}
+}
+
+func TestErrorsNearAPasswordGivePlaceAndRemedy(t *testing.T) {
+	const hidden = `error: this text is not valid here, and is not shown because it may be a part of a password. Write a password on one line, as NAME: "PASSWORD"`
+	for text, want := range map[string]string{
+		"connector: {saslPassword: abc,defg}":                "x.yaml:1:31: " + hidden,
+		"connector: {saslPassword: abc, saslUsernam: u}":     `x.yaml:1:32: error: connector has no attribute "saslUsernam"; did you mean saslUsername?`,
+		"connector: {saslPassword: abc, addr: h}":            `connector has no attribute "addr"; did you mean host?`,
+		"connector: {saslPasword: abc}":                      `connector has no attribute "saslPasword"; did you mean saslPassword?`,
+		"connector: {saslPassword: abc, port: 1, colour: 2}": `connector has no attribute "colour"`,
+		"connector: {saslPassword: abc}\nqueues: {a: 1}":     `there is no section "queues"`,
+	} {
+		if got := mistakesOf("x.yaml", text); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}

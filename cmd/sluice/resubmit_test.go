@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -125,7 +126,9 @@ func TestResubmissionPreservesTheBareMessage(t *testing.T) {
 					t.Fatalf("message %d is\n%.200x, want\n%.200x", i, got, want[i])
 				}
 			}
-			sent()
+			if _, stderr := sent(); strings.Contains(stderr, "warning") {
+				t.Errorf("unedited lines draw a warning: %s", stderr)
+			}
 		})
 	}
 }
@@ -156,7 +159,9 @@ func TestUndecodableMessagesAreSavedAndResubmitted(t *testing.T) {
 			if m := r.take("again", 1)[0]; m.Format != c.format || !bytes.Equal(bareMessageOf(m.Payload), c.payload) {
 				t.Errorf("got %.100x in format %d", m.Payload, m.Format)
 			}
-			sent()
+			if _, stderr := sent(); strings.Contains(stderr, "warning") {
+				t.Errorf("unedited lines draw a warning: %s", stderr)
+			}
 		})
 	}
 }
@@ -277,5 +282,25 @@ func TestReplyPrintsCompoundBodiesAsJSON(t *testing.T) {
 	r.resubmit(command.ExitOK, "jobs", `{"type":"message","encoded":"`+base64.StdEncoding.EncodeToString(body)+`"}`)()
 	if stdout, _ := replied(); !strings.Contains(stdout, `"body":"{\"size\":7}"`) {
 		t.Errorf("got %s", stdout)
+	}
+}
+
+func TestResubmitWarnsOfIgnoredEdits(t *testing.T) {
+	r := newLetterRouter(t)
+	line := r.save("first", "first", &goamqp.Message{Value: "broken", ApplicationProperties: map[string]any{"n": int64(1 << 60)}})
+	line = line[:strings.IndexByte(line, '\n')+1] // without the summary
+	edit := func(oldAndNew ...string) string { return strings.NewReplacer(oldAndNew...).Replace(line) }
+	reformatted := edit(`"body":"broken",`, ` "note" : "mine", `, "1152921504606846976", "1.152921504606847e18")
+	repaired := edit(`"body":"broken"`, `"body":"repaired"`)
+	sent := r.resubmit(command.ExitOK, "again", line+reformatted+repaired+repaired+edit(`"n":`, `"m":`, `"body":"broken"`, `"body":{},"subject":"s"`))
+	for _, m := range r.take("again", 5) {
+		if m.Value != "broken" {
+			t.Errorf("the body is %v", m.Value)
+		}
+	}
+	_, stderr := sent()
+	got := regexp.MustCompile(`line \d+: .* is ignored`).FindAllString(stderr, -1)
+	if !slices.Equal(got, []string{`line 3: the edit of "body" is ignored`, `line 5: the edit of "subject", "properties" is ignored`}) {
+		t.Error(stderr)
 	}
 }

@@ -100,6 +100,9 @@ type Received struct {
 	DecodeError error // if not nil, Message can be settled, but has at most the sections up to the properties
 }
 
+// Decode returns an encoded message as ReceiveAny would have returned it. The result cannot be settled.
+func Decode(payload []byte) Received { return decoded(new(goamqp.Message), payload) }
+
 func decoded(m *goamqp.Message, payload []byte) Received {
 	err := decodeMessage(m, payload)
 	if err != nil {

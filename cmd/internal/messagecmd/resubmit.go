@@ -37,11 +37,12 @@ func newResubmission(c *cli.Context, texts []string) (*template, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &template{lines: readLines(file, in), resubmit: true}, nil
+	edits := &editWarner{stderr: c.App.ErrWriter, reported: make(map[string]bool)}
+	return &template{lines: readLines(file, in), resubmit: true, edits: edits}, nil
 }
 
 // nextSaved returns the message of the next line that has one, and its encoded size.
-func (l *lines) nextSaved(ctx context.Context, conn *goamqp.Conn) (*goamqp.Message, int, error) {
+func (l *lines) nextSaved(ctx context.Context, conn *goamqp.Conn, edits *editWarner) (*goamqp.Message, int, error) {
 	for {
 		line, err := l.next(ctx, conn)
 		if err != nil {
@@ -52,6 +53,7 @@ func (l *lines) nextSaved(ctx context.Context, conn *goamqp.Conn) (*goamqp.Messa
 			return nil, 0, command.Usagef("--file %s: line %d: %w. Nothing was sent from this line on", l.file, l.number, err)
 		}
 		if payload != nil {
+			edits.check(l.file, l.number, line)
 			return client.Encoded(payload, format), len(payload), nil
 		}
 	}

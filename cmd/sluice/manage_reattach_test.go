@@ -166,3 +166,35 @@ func TestReattach_StuckReceiver(t *testing.T) {
 		}
 	}
 }
+
+func TestReattach_CountsTheJobsThatForceDrops(t *testing.T) {
+	const text = "listener: [{host: 127.0.0.1, port: 0}]\naddress: [{prefix: q, workQueue: true, acceptWhen: queued, distribution: %s}]\n"
+	r := serveRouter(t, yamlConfig(t, text, "balanced"))
+	_, session, err := openSession(t, client.Options{URL: r.URL()})
+	noError(t, err)
+	worker, err := session.NewReceiver(t.Context(), "q", &goamqp.ReceiverOptions{Credit: -1})
+	noError(t, err)
+	noError(t, worker.IssueCredit(1))
+	out, err := session.NewSender(t.Context(), "q", nil)
+	noError(t, err)
+	for range 5 {
+		noError(t, out.Send(t.Context(), goamqp.NewMessage(nil), nil))
+	}
+	_, err = out.SendWithReceipt(t.Context(), &goamqp.Message{Header: &goamqp.MessageHeader{Durable: true}, Value: "its sender still waits"}, nil)
+	noError(t, err)
+	_, err = worker.Receive(t.Context(), nil)
+	noError(t, err)
+	await(t, "the jobs", func() bool { v, _ := r.Inside().Address("M0q"); return v.Waiting == 5 })
+	_, err = r.Reload(yamlConfig(t, text, "closest"))
+	noError(t, err)
+
+	_, stderr, _ := typed("manage", "reattach", "--url", r.URL(), "--wait", "1ms")
+	if !strings.HasSuffix(stderr, "drops pre-settled ones. It also drops 5 jobs (already accepted, or without a waiting sender)\n") {
+		t.Errorf("the refusal is %q", stderr)
+	}
+	// The first attempt has disconnected the sender of the durable job.
+	stdout, stderr, _ := typed("manage", "reattach", "--url", r.URL(), "--wait", "1ms", "--force")
+	if stdout != "the new settings apply to 1 address at 1 router: q; --force has dropped 6 jobs (already accepted, or without a waiting sender)\n" {
+		t.Errorf("the result is %q, %q", stdout, stderr)
+	}
+}

@@ -66,7 +66,7 @@ func Manage() *cli.Command {
 			&cli.StringFlag{Name: "properties", Usage: "add this `JSON` object to the properties of a custom operation"},
 			&cli.IntFlag{Name: "limit", Usage: "print at most `N` entities or log lines"},
 			&cli.DurationFlag{Name: "wait", Value: defaultDrainTime, Usage: "with reattach, wait at most `TIME` for messages to be delivered"},
-			&cli.BoolFlag{Name: "force", Usage: "with reattach, continue although messages are left or routers do not answer"},
+			&cli.BoolFlag{Name: "force", Usage: "with reattach, continue although messages are left or routers do not answer; this drops accepted jobs"},
 			command.OutputFlag("json", "yaml", "csv"),
 			command.JSONFlag(),
 			&cli.IntFlag{Name: "indent", Value: 2, Usage: "indent JSON by `N` spaces; -1 prints it on one line"},

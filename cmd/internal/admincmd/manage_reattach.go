@@ -32,7 +32,8 @@ const (
 // router/internal/operations/reattach describes.
 type reattachment struct {
 	*managing
-	nodes []*management.Node
+	nodes   []*management.Node
+	dropped string // describes the jobs that --force drops; empty if there are none
 }
 
 // An answer is one router's result for a step. It has a body for each request that the step was split into.
@@ -63,8 +64,12 @@ func (m *managing) reattach(ctx context.Context) error {
 	if err := errors.Join(err, r.failure(r.step(context.WithoutCancel(ctx), "resume", paused))); err != nil {
 		return err
 	}
-	return m.say(fmt.Sprintf("the new settings apply to %s at %s: %s",
-		command.PluralOf(len(pending), "address", "addresses"), command.PluralOf(len(r.nodes), "router", "routers"), abridged(pending)))
+	result := fmt.Sprintf("the new settings apply to %s at %s: %s",
+		command.PluralOf(len(pending), "address", "addresses"), command.PluralOf(len(r.nodes), "router", "routers"), abridged(pending))
+	if r.dropped != "" {
+		result += "; --force has dropped " + r.dropped
+	}
+	return m.say(result)
 }
 
 func (r *reattachment) findRouters(ctx context.Context) error {
@@ -133,7 +138,7 @@ func collectNames(answers []answer, key string) (names []string) {
 // change drains the paused addresses, switches the pending ones to their new settings, and gives receivers time to attach
 // again. The caller sends the step "resume", even if change fails.
 func (r *reattachment) change(ctx context.Context, pending, paused []string) error {
-	if err := r.drain(ctx, paused); err != nil {
+	if err := r.drain(ctx, pending, paused); err != nil {
 		return err
 	}
 	if err := r.failure(r.step(ctx, "switch", pending)); err != nil {
@@ -145,10 +150,10 @@ func (r *reattachment) change(ctx context.Context, pending, paused []string) err
 // drain repeats the step "stop" until no router has unfinished messages or senders, twice in a row. Once is not enough,
 // because a message can move from one router to another between their answers. When --wait has passed, drain fails, unless
 // --force is given.
-func (r *reattachment) drain(ctx context.Context, names []string) error {
+func (r *reattachment) drain(ctx context.Context, pending, paused []string) error {
 	deadline := time.Now().Add(r.wait)
 	for quiet := 0; ; {
-		answers := r.step(ctx, "stop", names)
+		answers := r.step(ctx, "stop", paused)
 		if err := r.failure(answers); err != nil {
 			return err
 		}
@@ -161,15 +166,44 @@ func (r *reattachment) drain(ctx context.Context, names []string) error {
 			quiet = 0
 		case r.force:
 			r.note("detaching although messages or senders are left: %s", abridged(left))
+			r.dropped = describeJobs(r.step(ctx, "list", pending))
 			return nil
 		default:
+			drops := "pre-settled ones"
+			if jobs := describeJobs(r.step(ctx, "list", pending)); jobs != "" {
+				drops += ". It also drops " + jobs
+			}
 			return command.Messagesf("the settings have not changed, because messages are still under way or senders have not drained after %v: %s; see \"sluice stat links --stuck --all\". "+
-				"Raise --wait, or use --force, which leaves unsettled messages for their senders to resend and drops pre-settled ones", r.wait, abridged(left))
+				"Raise --wait, or use --force, which leaves unsettled messages for their senders to resend and drops %s", r.wait, abridged(left), drops)
 		}
 		if err := sleep(ctx, drainInterval); err != nil {
 			return err
 		}
 	}
+}
+
+// describeJobs describes the jobs in the answers to the step "list", or returns "" if there are none. Routers before 0.8
+// do not count them.
+func describeJobs(answers []answer) string {
+	var total int64
+	var uncounted, parts []string
+	for _, a := range answers {
+		counted := a.err == nil
+		for _, body := range a.bodies {
+			n, ok := encoding.Integer(body["jobs"])
+			total, counted = total+n, counted && ok
+		}
+		if !counted {
+			uncounted = append(uncounted, a.node.Name)
+		}
+	}
+	if total > 0 {
+		parts = append(parts, command.Plural(int(total), "job")+" (already accepted, or without a waiting sender)")
+	}
+	if uncounted != nil {
+		parts = append(parts, "any accepted jobs at "+abridged(uncounted)+", which could not count them")
+	}
+	return strings.Join(parts, ", and ")
 }
 
 func unfinished(answers []answer) (left []string) {

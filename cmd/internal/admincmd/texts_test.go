@@ -66,3 +66,13 @@ func TestReattachDropsSilentRouters(t *testing.T) {
 		t.Errorf("got %v, and the routers %v", err, r.nodes)
 	}
 }
+
+func TestReattachNamesRoutersThatCannotCountJobs(t *testing.T) {
+	got := describeJobs([]answer{
+		{bodies: []map[string]any{{"jobs": int64(2)}, {"jobs": int64(3)}}},
+		{node: &management.Node{Name: "router B"}, bodies: []map[string]any{{"pending": []any{"q"}}}},
+	})
+	if got != "5 jobs (already accepted, or without a waiting sender), and any accepted jobs at router B, which could not count them" {
+		t.Error(got)
+	}
+}

@@ -12,6 +12,8 @@ type reattacher interface {
 	// names mean all addresses.
 	PendingAddresses(names []string) (pending, exchanges []string, err error)
 	StopAddresses(names []string) (left []int64, err error)
+	// CountJobs returns how many jobs SwitchAddresses would drop that no sender will resend.
+	CountJobs(names []string) int64
 	SwitchAddresses(names []string) error
 	ResumeAddresses(names []string) error
 }
@@ -32,6 +34,9 @@ func (d *Desk) reattach(q *request) (*reply, error) {
 		var pending, exchanges []string
 		pending, exchanges, err = r.PendingAddresses(names)
 		result = encoding.Map{{Key: "pending", Value: texts(pending)}, {Key: "exchanges", Value: texts(exchanges)}}
+		if len(names) > 0 {
+			result = append(result, encoding.MapEntry{Key: "jobs", Value: r.CountJobs(names)})
+		}
 	case "stop":
 		var left []int64
 		left, err = r.StopAddresses(names)

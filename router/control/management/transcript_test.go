@@ -177,6 +177,7 @@ func (r *reporting) PendingAddresses(names []string) (pending, exchanges []strin
 func (r *reporting) StopAddresses(names []string) ([]int64, error) {
 	return []int64{0, 3}, r.step("stop", names)
 }
+func (r *reporting) CountJobs([]string) int64             { return 7 }
 func (r *reporting) SwitchAddresses(names []string) error { return r.step("switch", names) }
 func (r *reporting) ResumeAddresses(names []string) error { return r.step("resume", names) }
 

@@ -27,6 +27,9 @@ type Agent struct {
 	local *localRequests // see TrackLocal
 	site  *siteGuard     // see ProtectSite
 
+	origins requestRecords // see RecordOrigin
+	lookups *originLookups // of the current connection to the router
+
 	failed   time.Time // when the failures were begun to be counted
 	failures int
 
@@ -102,10 +105,12 @@ func (a *Agent) attend(ctx context.Context) error {
 	defer verifier.Wait()
 	defer stop()
 	o := newReplyLinks(ctx, c, a)
+	a.lookups = newOriginLookups(o)
+	defer func() { a.lookups.expire(time.Now().Add(attestTimeout)) }()
 	var tidy <-chan time.Time // nil while there is nothing to tidy
 	defer a.desk.retained.clear()
 	for {
-		if tidy == nil && len(o.all)+len(a.desk.retained.entries) > 0 {
+		if tidy == nil && len(o.all)+len(a.desk.retained.entries)+len(a.lookups.waiting) > 0 {
 			tidy = time.After(tidyInterval)
 		}
 		select {
@@ -132,12 +137,15 @@ func (a *Agent) attend(ctx context.Context) error {
 				q.err = a.denial(q)
 				o.take(q, m)
 			}
+		case m := <-a.lookups.answers:
+			a.lookups.answered(m)
 		case <-o.wake:
 			o.resume()
 		case now := <-tidy:
 			tidy = nil
 			o.tidy(now)
 			a.desk.retained.expire(now)
+			a.lookups.expire(now)
 		}
 	}
 }
@@ -164,6 +172,10 @@ func (a *Agent) receive(m service.Message) *request {
 		return nil
 	}
 	q.remote, q.size = a.local != nil && !a.local.take(m.Bytes), len(m.Bytes)
+	if changes(q.operation) {
+		q.digest = bareDigest(m.Bytes)
+		q.origin = a.takeOrigin(q.digest, true)
+	}
 	return q
 }
 
@@ -182,6 +194,9 @@ func (a *Agent) answer(q *request) []byte {
 		Str("name", q.name).Str("identity", q.identity).Str("replyTo", q.replyTo).Msg("Agent request")
 	if q.operation == attestOperation && q.err == nil && a.site.active() {
 		return a.site.attest(q).message(q)
+	}
+	if r := a.answerOrigin(q); r != nil {
+		return r.message(q)
 	}
 	r := a.consult(q)
 	switch {
@@ -206,18 +221,27 @@ func (a *Agent) consult(q *request) (r *reply) {
 	return r
 }
 
-// by adds to a line whose request it is about.
+// by adds to a line whose request it is about. Without a record of the origin there is only the reply-to. The user who
+// receives from that address need not be the sender, and is therefore logged under another key.
 func (a *Agent) by(e *zerolog.Event, q *request) *zerolog.Event {
+	if q.origin != nil {
+		return e.Str("user", q.origin.user).Str("peer", q.origin.peer)
+	}
 	if c, ok := a.desk.router.Connection(a.desk.router.ClientOf(q.replyTo)); ok {
-		return e.Str("user", c.User).Str("peer", c.Host)
+		return e.Str("replyUser", c.User).Str("replyPeer", c.Host)
 	}
 	return e.Str("replyTo", brief(q.replyTo)) // the client is at another router
 }
 
-// changed writes the line that says who has changed what.
+// changed writes the line that says who has changed what. For a client of another router, it does so when that router has
+// named the user (origin.go).
 func (a *Agent) changed(q *request) {
 	e := a.log.Info().Str("operation", q.operation).Str("type", brief(cmp.Or(q.typ, q.entityType))).Str("name", brief(cmp.Or(q.name, q.identity)))
-	a.by(e, q).Msg("a management request has made a change")
+	e = a.by(e, q)
+	if q.origin == nil && a.lookups.ask(q, e) {
+		return
+	}
+	e.Msg(changeLine)
 }
 
 // failure begins a line about a request that failed: an error, but no more than

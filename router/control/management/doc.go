@@ -26,12 +26,14 @@
 //	GET-LOGINS       The reply is a JSON string with each connection's user, host, vhost, groups and listener.
 //	                 It needs the right to make changes.
 //	GET-ATTESTATION  The body is [nonce, bare request], the reply [certificate, signature]. See site_access.go.
+//	GET-ANNOTATIONS  With the property sluice.origin-of, the reply is [user, peer] of a client's request. See origin.go.
 //	GET-TRACE        The body is a map with address, and optionally message (encoded), anonymous, user and limit.
 //	                 The reply has result (JSON), or state and questions. The client sends each {question} to its
 //	                 router, then {state, answers} to the first one; an answer is {answer} or {failure, status}.
 //	REATTACH         The type is router.address, the body a list of addresses, and the property step is list, stop,
 //	                 switch or resume. The reply to list has pending and exchanges, that to stop what is left of
-//	                 each address. It needs the right to make changes. See package reattach.
+//	                 each address. It needs the right to make changes. See package reattach. If the body names
+//	                 addresses, the reply to list also has jobs, the number of jobs that a switch would drop.
 //
 // Replies wait for the credit of those who have asked. They have a bound in
 // number and bytes for each address that replies go to and for all, so that who

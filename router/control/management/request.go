@@ -1,6 +1,7 @@
 package management
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"math"
 	"strconv"
@@ -18,6 +19,9 @@ type request struct {
 	correlation any  // as in messaging.Properties
 	remote      bool // not known to come from this machine
 	size        int  // in bytes, as encoded
+
+	digest [sha256.Size]byte // of the bare message; only of a change
+	origin *origin           // of a change by a client of this router; otherwise nil
 
 	asked                string // the operation, as the request has it
 	operation            string // in upper case; empty if there is none

@@ -67,7 +67,11 @@ func (a *Agent) ProtectSite(keys siteKeys) func(message []byte, complete, own, l
 type siteGuard struct {
 	keys  siteKeys
 	serve func(net.Conn)
+	requestRecords
+}
 
+// requestRecords are the recent requests of this router's clients. They are safe for concurrent use.
+type requestRecords struct {
 	mu      sync.Mutex
 	records []requestRecord // oldest first
 }
@@ -81,6 +85,7 @@ type requestRecord struct {
 	size     int
 	digest   [sha256.Size]byte
 	expires  time.Time
+	origin   *origin // only in Agent.origins
 }
 
 func (r *requestRecord) matches(bare []byte) bool {
@@ -119,31 +124,40 @@ func (g *siteGuard) screen(message []byte, complete, own, loggedIn bool) (refusa
 		return accessRule
 	case err == nil:
 		bare := bareMessage(message)
-		g.add(requestRecord{sha256.Sum256([]byte(q.replyTo)), own, complete, len(bare), sha256.Sum256(bare), time.Now().Add(recordLifetime)})
+		g.add(requestRecord{replyTo: sha256.Sum256([]byte(q.replyTo)), own: own, complete: complete, size: len(bare), digest: sha256.Sum256(bare)})
 	}
 	return ""
 }
 
-func (g *siteGuard) add(r requestRecord) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if len(g.records) == maxRecords {
-		g.records = slices.Delete(g.records, 0, 1)
+func (rs *requestRecords) add(r requestRecord) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if len(rs.records) == maxRecords {
+		rs.records = slices.Delete(rs.records, 0, 1)
 	}
-	g.records = append(g.records, r)
+	r.expires = time.Now().Add(recordLifetime)
+	rs.records = append(rs.records, r)
+}
+
+// takeFirst removes and returns the oldest record that matches and has not expired.
+func (rs *requestRecords) takeFirst(matches func(requestRecord) bool) (r requestRecord, found bool) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	now := time.Now()
+	rs.records = slices.DeleteFunc(rs.records, func(r requestRecord) bool { return now.After(r.expires) })
+	i := slices.IndexFunc(rs.records, matches)
+	if i >= 0 {
+		r = rs.records[i]
+		rs.records = slices.Delete(rs.records, i, i+1)
+	}
+	return r, i >= 0
 }
 
 // take removes the record of a request, and reports whether there was one.
 func (g *siteGuard) take(replyTo string, bare []byte, own bool) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	now, key := time.Now(), sha256.Sum256([]byte(replyTo))
-	g.records = slices.DeleteFunc(g.records, func(r requestRecord) bool { return now.After(r.expires) })
-	i := slices.IndexFunc(g.records, func(r requestRecord) bool { return r.replyTo == key && r.own == own && r.matches(bare) })
-	if i >= 0 {
-		g.records = slices.Delete(g.records, i, i+1)
-	}
-	return i >= 0
+	key := sha256.Sum256([]byte(replyTo))
+	_, found := g.takeFirst(func(r requestRecord) bool { return r.replyTo == key && r.own == own && r.matches(bare) })
+	return found
 }
 
 // needsAttestation reports whether a request may change access, and is not from this router's clients.

@@ -88,7 +88,11 @@ func (s *Server) isEdgeSite(c *connection) bool { return s.meshRole(c) == enroll
 func (s *Server) screenRequests(c *connection) {
 	c.Handler.OnRequest = func(message []byte, complete, own bool) string {
 		loggedIn := c.acceptedBy != nil && c.acceptedBy.fromFile && c.Handler.User != access.Anonymous
-		return s.ScreenRequest(message, complete, own, loggedIn)
+		refusal := s.ScreenRequest(message, complete, own, loggedIn)
+		if refusal == "" && complete {
+			s.RecordOrigin(message, own, c.Handler.User, c.Host)
+		}
+		return refusal
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/address"
 	"sluice/router/control/service"
+	"sluice/router/internal/base/wire"
 )
 
 // The log names the user who has made a change. Nothing in a request proves that user: the client chooses user-id and
@@ -21,10 +22,9 @@ import (
 // clients has sent, so a false reply-to can hide a name, but cannot forge one. The change itself does not wait for the answer.
 
 const (
-	// The question is an originOperation with originProperty, whose value is the digest of the request. The answer is
+	// The question is an originOperation with wire.PropOriginOf, whose value is the digest of the request. The answer is
 	// [user, peer]. Older routers and Qpid Dispatch ignore the property and answer with a map, without logging an error.
 	originOperation = "GET-ANNOTATIONS"
-	originProperty  = "sluice.origin-of"
 
 	maxOriginLookups = 1000
 	changeLine       = "a management request has made a change"
@@ -53,7 +53,7 @@ func (a *Agent) takeOrigin(digest [sha256.Size]byte, own bool) *origin {
 
 // answerOrigin answers the question of another router. It returns nil if q is no such question, or if there is no record.
 func (a *Agent) answerOrigin(q *request) *reply {
-	digest, _ := q.property(originProperty).([]byte)
+	digest, _ := q.property(wire.PropOriginOf).([]byte)
 	if q.operation != originOperation || len(digest) != sha256.Size {
 		return nil
 	}
@@ -99,7 +99,7 @@ func (l *originLookups) ask(q *request, line *zerolog.Event) bool {
 	router, id := to.Text, rand.Text()
 	question, err := (&messaging.Message{
 		Properties:            &messaging.Properties{ReplyTo: l.receiver.Address(), CorrelationID: id},
-		ApplicationProperties: encoding.Map{{Key: "operation", Value: originOperation}, {Key: originProperty, Value: q.digest[:]}},
+		ApplicationProperties: encoding.Map{{Key: "operation", Value: originOperation}, {Key: wire.PropOriginOf, Value: q.digest[:]}},
 		Body:                  encoding.Map{},
 	}).Append(nil)
 	if err != nil {

@@ -221,14 +221,13 @@ func (a *Agent) consult(q *request) (r *reply) {
 	return r
 }
 
-// by adds to a line whose request it is about. Without a record of the origin there is only the reply-to. The user who
-// receives from that address need not be the sender, and is therefore logged under another key.
+// by adds to a line whose request it is about. Without a record of the origin, it names the client that gets the reply.
 func (a *Agent) by(e *zerolog.Event, q *request) *zerolog.Event {
 	if q.origin != nil {
 		return e.Str("user", q.origin.user).Str("peer", q.origin.peer)
 	}
 	if c, ok := a.desk.router.Connection(a.desk.router.ClientOf(q.replyTo)); ok {
-		return e.Str("replyUser", c.User).Str("replyPeer", c.Host)
+		return e.Str("user", c.User).Str("peer", c.Host)
 	}
 	return e.Str("replyTo", brief(q.replyTo)) // the client is at another router
 }
@@ -237,11 +236,15 @@ func (a *Agent) by(e *zerolog.Event, q *request) *zerolog.Event {
 // named the user (origin.go).
 func (a *Agent) changed(q *request) {
 	e := a.log.Info().Str("operation", q.operation).Str("type", brief(cmp.Or(q.typ, q.entityType))).Str("name", brief(cmp.Or(q.name, q.identity)))
-	e = a.by(e, q)
-	if q.origin == nil && a.lookups.ask(q, e) {
+	if q.origin != nil {
+		a.by(e, q).Msg(changeLine)
 		return
 	}
-	e.Msg(changeLine)
+	// The sender chooses the reply-to, so the client that receives from it need not have made the change.
+	e = e.Str("replyTo", brief(q.replyTo))
+	if !a.lookups.ask(q, e) {
+		e.Msg(changeLine)
+	}
 }
 
 // failure begins a line about a request that failed: an error, but no more than

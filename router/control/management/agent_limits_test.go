@@ -93,7 +93,7 @@ func TestAgent_LogsWhoHasAsked(t *testing.T) {
 		}
 		check(logged("operation=READ", 1)+logged("operation=QUERY, entityType=dummy", 1), "")
 		check(logged("operation=CREATE, type=dummy, name=d", 1), `{"level":"info","operation":"CREATE","type":"dummy","name":"d",`+
-			`"replyUser":"anonymous","replyPeer":"127.0.0.1:36690","message":"a management request has made a change"}`+"\n")
+			`"replyTo":"amqp:/_topo/0/A/temp.1","message":"a management request has made a change"}`+"\n")
 		clear(f.connections) // the client is at another router
 		const failure = `{"level":"error","status":400,"replyTo":"amqp:/_topo/0/A/temp.1","message":"Error performing READ: No such entity type 'x'"}` + "\n"
 		for range 2 {

@@ -1,6 +1,8 @@
 package relay
 
 import (
+	"slices"
+
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
@@ -21,13 +23,46 @@ type Lookup struct {
 // lookUp runs the Lookup of the request, and then opens the link.
 func (e *end) lookUp() {
 	l := &lookupLink{far: e, Lookup: e.relay.request.Lookup}
-	e.relay.request.Lookup = nil
-	if inUse, ok := e.conn.Named(l.Name, amqp.RoleReceiver).(*Receiver); ok {
-		l.found = inUse.Wanted().Source
-		l.finish(nil)
+	switch named := e.conn.Named(l.Name, amqp.RoleReceiver).(type) {
+	case nil:
+		l.attach()
+	case *lookupLink:
+		named.waiting = append(named.waiting, e)
+	case *Receiver:
+		e.lookedUp(named.Wanted().Source, nil)
+	default: // a link of the router's own has the name
+		e.lookedUp(nil, nil)
+	}
+}
+
+// lookedUp passes the result to the Lookup of the request, and then opens or refuses the link.
+func (e *end) lookedUp(found *messaging.Source, err *amqp.Error) {
+	q := &e.relay.request
+	then := q.Lookup.Then
+	q.Lookup = nil
+	if err == nil && e.conn.Opened() {
+		err = then(q, found)
+	}
+	if err != nil {
+		e.fail(err)
 		return
 	}
-	s, err := e.conn.Begin()
+	e.open()
+}
+
+// lookupWithName returns the pending lookup that occupies the name of a durable link, or nil. The link must wait for it,
+// because an alias would not resume the subscription.
+func (e *end) lookupWithName() *lookupLink {
+	q := &e.relay.request
+	if q.Conflict == Rename {
+		return nil
+	}
+	l, _ := e.conn.Named(q.Forward.Name, q.Forward.Role).(*lookupLink)
+	return l
+}
+
+func (l *lookupLink) attach() {
+	s, err := l.far.conn.Begin()
 	if err == nil {
 		l.session = s
 		_, err = s.Attach(l, &frames.Attach{
@@ -47,6 +82,7 @@ type lookupLink struct {
 	ep      *transport.Endpoint
 	found   *messaging.Source
 	err     *amqp.Error
+	waiting []*end // need the name, for a lookup or for their own link
 }
 
 func (l *lookupLink) Answered(a *frames.Attach) {
@@ -70,12 +106,17 @@ func (l *lookupLink) finish(err *amqp.Error) {
 	if l.session != nil {
 		l.session.End(nil)
 	}
-	e := l.far
-	if err == nil && e.conn.Opened() {
-		err = l.Then(&e.relay.request, l.found)
+	l.far.lookedUp(l.found, err)
+	for _, e := range l.waiting {
+		e.conn.InTurn(e.other.conn, func() { l.resume(e, err) })
 	}
-	if err != nil {
-		e.fail(err)
+}
+
+// resume continues an end that has waited for l. An end with the same lookup shares the result.
+func (l *lookupLink) resume(e *end, err *amqp.Error) {
+	own := e.relay.request.Lookup
+	if own != nil && slices.Equal(own.Capabilities, l.Capabilities) {
+		e.lookedUp(l.found, err)
 		return
 	}
 	e.open()

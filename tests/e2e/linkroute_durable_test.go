@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -156,5 +157,82 @@ func TestDurableRoute_NotResumable(t *testing.T) {
 		l := subscribeAnew(p, broker, defaultExpiryLink("sub", "topic"))
 		p.Drop()
 		l.wantDetach("the link is admitted, and its subscription ends with it", true)
+	})
+}
+
+// All clients look up the same former name, and a connection can have only one link of that name.
+func TestDurableRoute_ClientsAttachAtOnce(t *testing.T) {
+	for exists, want := range map[bool][]string{false: {"sub@a", "sub@b", "sub@c"}, true: {"sub", "sub~", "sub~"}} {
+		synctest.Test(t, func(t *testing.T) {
+			r := bubble.New(t, bubble.Options{LinkRoutes: orders})
+			broker := jmsBroker(r, "broker")
+			clients := []*Peer{r.Connect("a"), r.Connect("b"), r.Connect("c")}
+			for _, p := range clients {
+				p.Write(defaultExpiryLink("sub", "topic"))
+				synctest.Wait()
+			}
+			if got := serveSubscriptions(broker, exists); !slices.Equal(got, want) {
+				t.Errorf("the links are %q, want %q", got, want)
+			}
+			for _, p := range clients {
+				p.Want("every client is served", "attach ~orders")
+			}
+		})
+	}
+}
+
+// serveSubscriptions answers the router until it is idle, and returns the sorted names of the links that are no lookups, without
+// the numbers of aliases. If exists is set, the broker has the subscription "sub".
+func serveSubscriptions(broker *Peer, exists bool) (names []string) {
+	refused := make(map[speaker]bool)
+	for got := broker.All(""); len(got) > 0; got = broker.All("") {
+		for _, f := range got {
+			s := speaker{broker, f.Channel}
+			switch strings.Fields(f.Text)[1] { // after the channel
+			case "begin":
+				begin := Begin()
+				begin.HasRemoteChannel, begin.RemoteChannel = true, s.channel
+				s.says(begin)
+			case "attach":
+				l := &jmsLink{speaker: s}
+				f.Decode(&l.asked)
+				if l.asked.Source != nil {
+					names = append(names, strings.TrimRight(l.asked.Name, "0123456789"))
+				}
+				refused[s] = l.asked.Source == nil && !(exists && l.asked.Name == "sub")
+				if !refused[s] {
+					l.accept()
+					continue
+				}
+				s.says(&frames.Attach{Name: l.asked.Name, Role: amqp.RoleSender, HasInitialDeliveryCount: true})
+				s.says(&frames.Detach{Closed: true, Error: amqp.Errorf(amqp.CondNotFound, "no such subscription")})
+			case "detach":
+				if !refused[s] {
+					s.says(Detach(0, false))
+				}
+			case "end":
+				s.says(&frames.End{})
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func TestDurableRoute_FormerNameIsBeingLookedUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{LinkRoutes: orders})
+		broker := jmsBroker(r, "broker")
+		r.Connect("owner").Write(defaultExpiryLink("sub", "topic"))
+		answerLookup(broker, "sub", "sub", true)
+		present := nextLink(broker)
+		r.Connect("other").Write(defaultExpiryLink("sub", "topic"))
+		former := nextLink(broker)
+		present.refuse(amqp.Errorf(amqp.CondNotFound, "no such subscription"))
+		broker.WantIdle("the owner waits for the name, and takes no alias")
+		former.accept()
+		if got := serveSubscriptions(broker, true); !slices.Equal(got, []string{"sub", "sub~"}) {
+			t.Errorf("the links are %q", got)
+		}
 	})
 }

@@ -236,3 +236,48 @@ func TestDurableRoute_FormerNameIsBeingLookedUp(t *testing.T) {
 		}
 	})
 }
+
+// Python Proton ignores a detach that does not close the link.
+func TestDurableRoute_BrokerLost(t *testing.T) {
+	forced := amqp.Errorf(amqp.CondConnectionForced, "shutting down")
+	overRoutedPaths(t, func(_ *testing.T, first, last *bubble.Router) {
+		for how, stop := range map[string]func(*jmsLink){
+			"the broker crashes":  func(l *jmsLink) { l.peer.Drop() },
+			"the broker detaches": func(l *jmsLink) { l.says(&frames.Detach{Error: forced}) },
+			"the session ends":    func(l *jmsLink) { l.says(&frames.End{}) },
+		} {
+			broker, p := jmsBroker(last, "broker"), first.Connect("app")
+			stop(subscribeAnew(p, broker, defaultExpiryLink("sub", "topic")))
+			p.Want(how, "detach closed")
+			broker.Drop()
+			synctest.Wait()
+		}
+	})
+}
+
+func TestDurableRoute_PathLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := routedPath(t)
+		p, broker := path[0].Connect("app"), jmsBroker(path[3], "broker")
+		l := subscribeAnew(p, broker, defaultExpiryLink("sub", "topic"))
+		for _, c := range path[2].Inside().All() {
+			c.Driver.Abort()
+		}
+		p.Want("the client notices", "detach closed ~routed-link-lost")
+		l.wantDetach("the subscription stays", false)
+	})
+}
+
+func TestDurableRoute_ReplacedLinkIsClosed(t *testing.T) {
+	overRoutedPaths(t, func(_ *testing.T, first, last *bubble.Router) {
+		broker, p := jmsBroker(last, "broker"), first.Connect("app")
+		old := subscribeAnew(p, broker, defaultExpiryLink("sub", "topic"))
+		first.Connect("app").Write(defaultExpiryLink("sub", "topic"))
+		p.Want("Python Proton ignores a detach that does not close", "detach closed ~amqp:link:stolen")
+		p.Write(Detach(0, true))
+		old.wantDetach("the subscription stays", false)
+		answerLookup(broker, "sub", "", false)
+		nextLink(broker).accept()
+		broker.WantIdle("the client's answer is not passed on")
+	})
+}

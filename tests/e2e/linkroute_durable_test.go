@@ -281,3 +281,13 @@ func TestDurableRoute_ReplacedLinkIsClosed(t *testing.T) {
 		broker.WantIdle("the client's answer is not passed on")
 	})
 }
+
+func TestDurableRoute_NotResumableCopies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{LinkRoutes: orders, Configure: func(c *config.Config) { c.Router.AllowResumableLinkRoute = false }})
+		broker, one := jmsBroker(r, "broker"), r.Connect("app")
+		subscribeAnew(one, broker, defaultExpiryLink("sub", "topic"))
+		subscribeAnew(r.Connect("app"), broker, defaultExpiryLink("sub", "topic"))
+		one.WantIdle("the first copy stays")
+	})
+}

@@ -19,8 +19,25 @@ import (
 const hiddenText = "this text is not valid here, and is not shown because it may be a part of a password. " +
 	`Write a password on one line, as NAME: "PASSWORD", with \" for a quote in it; "sluice explain" lists the valid names`
 
-// secretName matches the name of a password, even with letters missing. Its group is the text that follows the name.
-var secretName = regexp.MustCompile(`(?is)(?:pass?wo?r?d|secret)(?:-?file)?(.*)`)
+// passwordPattern matches the word "password", even if it is abbreviated or misspelled.
+var passwordPattern = `pass?wo?r?d|` + withOneTypo("password")
+
+// secretName matches the name of a password, even if it is misspelled. Its group is the text that follows the name.
+var secretName = regexp.MustCompile(`(?is)(?:` + passwordPattern + `|` + withOneTypo("secret") + `)(?:-?file)?(.*)`)
+
+// withOneTypo returns a pattern that matches word, also with one letter missing, wrong, added, or swapped with the next one.
+func withOneTypo(word string) string {
+	forms := []string{word}
+	for i := range len(word) {
+		forms = append(forms, word[:i]+`[a-z]?`+word[i+1:])
+		if i > 0 {
+			added := word[:i] + `[a-z]` + word[i:]
+			swapped := word[:i-1] + word[i:i+1] + word[i-1:i] + word[i+1:]
+			forms = append(forms, added, swapped)
+		}
+	}
+	return strings.Join(forms, "|")
+}
 
 // A secretTracker finds the names that may be a part of a password.
 type secretTracker struct {
@@ -42,7 +59,7 @@ func (t *secretTracker) noteName(name string, pos Position) {
 
 // joinedSecret matches a password attribute inside another value. YAML joins an indented line to the preceding value if the
 // line has no colon with a space after it.
-var joinedSecret = regexp.MustCompile(`(?is)\s\W*(?:sasl-?)?pass?wo?r?d.`)
+var joinedSecret = regexp.MustCompile(`(?is)\s\W*(?:sasl-?)?(?:` + passwordPattern + `).`)
 
 // noteValue must be called for the value of each attribute, before the value is checked.
 func (t *secretTracker) noteValue(name string, v value) {

@@ -84,3 +84,18 @@ func TestErrorsNearAPasswordGivePlaceAndRemedy(t *testing.T) {
 		}
 	}
 }
+
+func TestPasswordWithMisspelledNameIsNeverQuoted(t *testing.T) {
+	for _, typo := range strings.Fields("Passwrod Passowrd Paswsord Psasword aPssword Passwodr Passwor Pssword Passwprd Passsword") {
+		for _, layout := range []string{
+			"connector: {host: 127.0.0.1, saslUsername: u, sasl%: a,hunter2}",
+			"connector: {sasl% hunter2}",
+			"connector:\n  cost: 1\n    sasl% hunter2\n",
+		} {
+			text := strings.ReplaceAll(layout, "%", typo)
+			if got := mistakesOf("x.yaml", text); strings.Contains(got, "hunter2") {
+				t.Errorf("%q: %s", text, got)
+			}
+		}
+	}
+}

@@ -41,9 +41,9 @@ func autoLinkNotes(cfg *config.Config) (notes []checkNote) {
 		}
 		switch {
 		case l.In && exchanges[served]:
-			notes = append(notes, checkNote{l.Pos, fmt.Sprintf("this autoLink feeds the exchange at %q. While a binding has no receiver, "+
-				"the router can fetch and release the same messages in a loop, until the broker's delivery limit deletes them. "+
-				"Keep the receivers attached, or remove the queue's delivery limit", l.Address)})
+			notes = append(notes, checkNote{l.Pos, fmt.Sprintf("this autoLink feeds the exchange at %q. When a receiver disconnects, "+
+				"the broker can delete the messages that were on their way to it. While a binding has no receiver, the router can "+
+				"fetch and release the same messages in a loop. If no message may be lost, use a linkRoute instead", l.Address)})
 		case !l.In && distribution == config.Topic:
 			notes = append(notes, checkNote{l.Pos, fmt.Sprintf("this autoLink sends the topic %q to a broker. While the broker is down, "+
 				"the topic accepts messages that the broker never gets. "+

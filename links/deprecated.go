@@ -100,3 +100,8 @@ func Kick(c *transport.Conn) { c.Wake(nil) }
 func (d *Delivery) Review(outlets iter.Seq[*Outlet], sweep bool) Round {
 	return d.Job().Review(outlets, sweep, 0)
 }
+
+// BeginHandover does nothing.
+//
+// Deprecated: Jobs are handed over through [Way.NewHeir].
+func (s *Sender) BeginHandover() {}

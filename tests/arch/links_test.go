@@ -8,7 +8,7 @@ import (
 // Shutdown and monitoring see links only as links.Link, so they cannot overlook a kind.
 func TestOneViewOfALink(t *testing.T) {
 	for _, f := range load(t) {
-		if f.test || f.dir != "router/control/live" && f.path != "router/internal/assembly/server/shutdown.go" {
+		if f.test || f.dir != "router/control/live" && f.path != "router/internal/assembly/shutdown/activity.go" {
 			continue
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {

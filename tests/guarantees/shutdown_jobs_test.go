@@ -224,9 +224,9 @@ func TestShutdown_HandedOverDeadLettersStay(t *testing.T) {
 	})
 }
 
-// Without a reader, the worker gets jobs until the end. The jobs of a sender that still waits are not lost.
+// Without a reader or an interior neighbour, the worker gets jobs until the end. The jobs of a sender that still waits are not lost.
 func TestShutdown_LogsLostJobs(t *testing.T) {
-	eachStop(t, []string{"A", "A-B"}, func(r *run, queue string, submit func(int)) {
+	eachStop(t, []string{"A", "A-E"}, func(r *run, queue string, submit func(int)) {
 		w := r.worker(r.far, queue, 1, 700*time.Millisecond)
 		r.sleep(propagation)
 		submit(50)

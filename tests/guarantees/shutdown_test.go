@@ -114,7 +114,7 @@ func TestShutdown_WaitsForWorkerThatRestarts(t *testing.T) {
 }
 
 func TestShutdown_LogsEachQueueThatLosesJobs(t *testing.T) {
-	for line, limit := range map[string]time.Duration{"A": 0, "A-B": 10 * time.Second} {
+	for line, limit := range map[string]time.Duration{"A": 0, "A-E": 10 * time.Second} {
 		executeWithoutLedger(t, loggedLine(line), func(r *run) {
 			for n := 1; n <= 15; n++ {
 				r.sendAndLeave("", fmt.Sprint(tasks, "/", n), n)
@@ -183,17 +183,13 @@ func TestShutdown_LogsUnsettledJobs(t *testing.T) {
 				r.sendAndLeave(tasks, tasks, 20)
 				stopped := r.routers[i]
 				r.timeShutdown(stopped)
-				if i > 0 {
+				if i > 0 || line != "A" && line != "A-E" { // it has no jobs of its own, or a neighbour takes them
 					r.wantLogged(stopped, 0, "at shutdown")
 					return
 				}
 				r.wantLogged(stopped, 1, "jobs have no outcome", "unsettled=15")
-				if line[0] == 'E' { // it has handed the other jobs over
-					r.wantLogged(stopped, 1, "at shutdown")
-				} else {
-					r.wantLogged(stopped, 1, "jobs are lost", "jobs=5")
-					r.wantLogged(stopped, 2, "at shutdown")
-				}
+				r.wantLogged(stopped, 1, "jobs are lost", "jobs=5")
+				r.wantLogged(stopped, 2, "at shutdown")
 			})
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/router/control/logging"
+	"sluice/router/internal/assembly/shutdown"
 )
 
 // logEnd logs one line that says what a connection did and why it ended, and returns the error that ended it. A peer that
@@ -95,7 +96,7 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 // isShutdown reports whether a router has closed a connection because it shuts down cleanly.
 func isShutdown(err error) bool {
 	e, ok := errors.AsType[*amqp.Error](err)
-	return ok && e.Condition == amqp.CondConnectionForced && e.Description == errShuttingDown(e.Condition).Description
+	return ok && e.Condition == amqp.CondConnectionForced && e.Description == shutdown.Error(e.Condition).Description
 }
 
 // closedFor reports whether this router has closed the connection with an error other than amqp:connection:forced, which

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/amqp"
+	"sluice/router/internal/assembly/shutdown"
 )
 
 func TestExpectRestarts(t *testing.T) {
@@ -23,7 +24,7 @@ func TestExpectRestarts(t *testing.T) {
 			{0, &net.DNSError{IsNotFound: true}, true},
 			{restartGrace - time.Second, refused, true},
 			{time.Second, refused, false},
-			{time.Hour, errShuttingDown(amqp.CondConnectionForced), true},
+			{time.Hour, shutdown.Error(amqp.CondConnectionForced), true},
 			{time.Second, refused, true},
 			{time.Second, io.EOF, false}, // a crash
 			{time.Second, refused, false},

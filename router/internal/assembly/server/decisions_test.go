@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/encoding"
@@ -22,6 +21,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/live"
 	"sluice/router/control/policy"
+	"sluice/router/internal/assembly/shutdown"
 	"sluice/router/internal/assembly/store"
 	"sluice/router/internal/operations/tap"
 	"sluice/router/listen"
@@ -51,13 +51,13 @@ func TestWhyAConnectionEnded(t *testing.T) {
 	equal(t, "a duplicate container-id", idTaken(naming(amqp.CondInvalidField, "container-id")), true)
 	equal(t, "another field", idTaken(naming(amqp.CondInvalidField, "hostname")), false)
 	equal(t, "another condition", idTaken(naming(amqp.CondNotAllowed, "container-id")), false)
-	equal(t, "a shutdown that detaches", isShutdown(errShuttingDown(amqp.CondDetachForced)), false)
+	equal(t, "a shutdown that detaches", isShutdown(shutdown.Error(amqp.CondDetachForced)), false)
 
 	refusal := amqp.Errorf(amqp.CondNotAllowed, "no")
 	equal(t, "the router's refusal", closedFor(&transport.CloseCause{Err: refusal}), true)
 	for name, cause := range map[string]*transport.CloseCause{
 		"no cause": nil, "no error": {}, "the peer's error": {Err: refusal, Remote: true},
-		"a forced close": {Err: errShuttingDown(amqp.CondConnectionForced)},
+		"a forced close": {Err: shutdown.Error(amqp.CondConnectionForced)},
 	} {
 		equal(t, name, closedFor(cause), false)
 	}
@@ -167,22 +167,6 @@ func TestProxyOfAProfile(t *testing.T) {
 	e := &store.Entity[config.ProxyProfile]{Value: config.ProxyProfile{Host: "p", Port: "3128", Username: "u", Password: "secret"}}
 	got, err := newProxy(nil, store.Step[config.ProxyProfile]{New: e})
 	equal(t, "proxy", []any{got, err}, []any{&listen.HTTPProxy{Address: "p:3128", Username: "u", Password: "secret"}, nil})
-}
-
-func TestWhatAShutdownWaitsFor(t *testing.T) {
-	equal(t, "an idle connection", new(underWay).idle(), true)
-	for name, v := range map[string]*underWay{"sent": {sent: 1}, "got": {got: 1}, "sending": {sending: true}} {
-		equal(t, name, v.idle(), false)
-	}
-	routed := &underWay{routed: true}
-	equal(t, "no senders", new(expected).reaches(routed), false)
-	equal(t, "routed senders and a routed receiver", (&expected{onRoutes: true}).reaches(routed), true)
-	equal(t, "routed senders and a plain receiver", (&expected{onRoutes: true}).reaches(new(underWay)), false)
-
-	var l links.Status
-	equal(t, "silence of a sender", patience(&l), 200*time.Millisecond)
-	l.Counters.Presettled = 1
-	equal(t, "silence of a pre-settled sender", patience(&l), 600*time.Millisecond)
 }
 
 func TestTasks(t *testing.T) {

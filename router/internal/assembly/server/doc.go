@@ -1,3 +1,3 @@
-// Package server runs a router's listeners and connectors, and each connection from its login to the graceful shutdown. It
+// Package server runs a router's listeners and connectors, and each connection from its login to its end. It
 // is the store's handler for listeners and connectors, for the entities that they refer to, and for link routes.
 package server

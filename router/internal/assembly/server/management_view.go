@@ -2,6 +2,7 @@ package server
 
 import (
 	"sluice/links"
+	"sluice/router/internal/assembly/shutdown"
 	"sluice/router/internal/operations/reattach"
 )
 
@@ -32,12 +33,10 @@ func (v ManagementView) CountJobs(names []string) (n int64) {
 			n += int64(a.Control().QueuedJobs())
 		}
 	}
-	eachSender(v.s.state, func(s *links.Sender) {
-		s.CountJobs(func(queue links.Address, jobs int) {
-			if queues[queue] {
-				n += int64(jobs)
-			}
-		})
+	shutdown.CountUnsettledJobs(v.s.state, func(queue links.Address, jobs int) {
+		if queues[queue] {
+			n += int64(jobs)
+		}
 	})
 	return n
 }

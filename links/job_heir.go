@@ -1,0 +1,144 @@
+package links
+
+import (
+	"sync/atomic"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/encoding"
+	"sluice/amqp/messaging"
+	"sluice/links/internal/settle"
+)
+
+// A router that shuts down can hand its jobs (messages at a work queue) over to a neighbouring interior router. It sends them
+// on the shared link of their priority, marked with keyHandover. The neighbour either accepts a job on arrival and becomes
+// its first router, or returns it at once. It needs no worker for that, and gives no credit for the address.
+//
+// Edge and interior routers use the same mechanism. An interior router of 0.7 takes part only for its edge routers.
+
+// A handover says which kind of job is handed over, in its low bits. The other bits number the offer, for a neighbour with
+// Peer.ChecksTenants. An older one takes the whole value for the kind.
+type handover uint8
+
+const handoverKindBits = 2
+
+func (h handover) kind() handover { return h & (1<<handoverKindBits - 1) }
+
+const (
+	handoverJob handover = 1 + iota
+	handoverDeadLetter
+	handoverTenantJob // the neighbour must return the job unless it would keep its dead letter in its tenant
+)
+
+// An heir is the part of a Hop that carries one offer of jobs.
+type heir struct {
+	checksTenant bool
+	number       handover // without a kind
+	taken        atomic.Int32
+	outlet       *Outlet // set by NewHopOutlet
+}
+
+// NewHeir returns a hop for one offer of jobs to the router at the other end of w. With checkTenant, that router takes a job
+// only if it knows the job's tenant. Consecutive offers of a queue have consecutive numbers. The result is nil if the router cannot
+// do what is asked.
+func (w *Way) NewHeir(number int, checkTenant bool) *Hop {
+	if !w.ready() || !w.peer.TakesJobs || checkTenant && !w.peer.ChecksTenants {
+		return nil
+	}
+	h := NewTransit("heir") // the caller bounds the offer
+	h.transit = false
+	h.heir = &heir{checksTenant: checkTenant}
+	if w.peer.ChecksTenants {
+		h.heir.number = handover(number << handoverKindBits)
+	}
+	h.ways.Store(&[]*Way{w}) // no address waits for this hop, so the way need not know it
+	return h
+}
+
+// Handover returns how many of the jobs that were offered through a hop from NewHeir the neighbour has taken, and how many
+// have been taken or have come back.
+func (h *Hop) Handover() (taken, ended int) {
+	ended = int(h.heir.outlet.Done() - uint32(amqp.FirstSerial))
+	return int(h.heir.taken.Load()), ended
+}
+
+// heir returns the offer that the copy belongs to, or nil.
+func (c *Copy) heir() *heir {
+	if c.outlet == nil || c.outlet.hop == nil {
+		return nil
+	}
+	return c.outlet.hop.heir
+}
+
+// answer returns what to do with n offered jobs for which the neighbour has sent state. Every failure is a return, including
+// a rejection for lack of permission, because no worker has had the jobs.
+func (h *heir) answer(state *messaging.DeliveryState, settled bool, n int) settle.Action {
+	switch {
+	case state.Kind == messaging.StateAccepted:
+		h.taken.Add(int32(n))
+	case settled || state.IsTerminal():
+		*state = messaging.Released
+		return settle.GiveBack
+	}
+	return settle.Report
+}
+
+// The value of keyHandover is a ulong with these fields. The handover is the last byte, which is all that 0.7 reads.
+const (
+	handoverCrashesShift  = 8  // 8 bits
+	handoverFailuresShift = 16 // 12 bits
+	handoverSeenShift     = 28 // 12 bits
+	handoverTriedShift    = 40 // 24 bits, in seconds
+)
+
+// appendHandover appends the entry keyHandover for a job that is offered through h.
+func (d *Delivery) appendHandover(out []byte, h *heir) []byte {
+	value := uint64(handoverJob)
+	switch {
+	case d.deadLetter:
+		value = uint64(handoverDeadLetter)
+	case h.checksTenant:
+		value = uint64(handoverTenantJob)
+	}
+	value |= uint64(h.number)
+	if t := d.attempts; t != nil {
+		value |= uint64(min(t.history.Crashes, 1<<8-1)) << handoverCrashesShift
+		value |= uint64(min(t.history.Failures, 1<<12-1)) << handoverFailuresShift
+		value |= uint64(min(t.timesSeen(), 1<<12-1)) << handoverSeenShift
+		value |= uint64(min(t.history.Tried/time.Second, 1<<24-1)) << handoverTriedShift
+	}
+	return encoding.AppendUlong(append(out, keyHandover...), value)
+}
+
+// inheritAttempts gives a single job that has been handed over the attempts that it had at its previous router. Few messages
+// need them, so they are read from the annotation here, and not kept in notes.
+func (d *Delivery) inheritAttempts() {
+	const descriptorBytes, keyPrefixBytes = 3, 2
+	section := d.notes.section.of(d.beginning(d.notes.section.to))
+	if len(section) < descriptorBytes {
+		return
+	}
+	entry, _ := encoding.Lookup(section[descriptorBytes:], keyHandover[keyPrefixBytes:])
+	value, err := entry.Ulong()
+	if err != nil || value>>handoverCrashesShift == 0 {
+		return
+	}
+	h := &d.attempted().history
+	h.Crashes = int(value >> handoverCrashesShift & (1<<8 - 1))
+	h.Failures = int(value >> handoverFailuresShift & (1<<12 - 1))
+	h.Losses = int(value >> handoverSeenShift & (1<<12 - 1))
+	h.Tried = time.Duration(value>>handoverTriedShift) * time.Second
+}
+
+// IsHandedOver reports whether a router that is shutting down asks this router to take the job over.
+func (j job) IsHandedOver() bool { return j.d.notes.handover != 0 }
+
+// NeedsTenant reports whether this router may take the job over only if it keeps the job's dead letter in its tenant.
+func (j job) NeedsTenant() bool { return j.d.notes.handover.kind() == handoverTenantJob }
+
+// OfferNumber tells the offer that a handed-over job belongs to from the previous offer of its queue.
+func (j job) OfferNumber() uint8 { return uint8(j.d.notes.handover >> handoverKindBits) }
+
+// CanHandOver reports whether the job may be offered to a neighbour. No sender may be waiting for its outcome, and the
+// neighbour must get it whole.
+func (j job) CanHandOver() bool { return j.IsOwn() && j.d.Settled() && !j.d.Streamed() }

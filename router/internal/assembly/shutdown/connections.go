@@ -1,0 +1,161 @@
+package shutdown
+
+import (
+	"slices"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/transport"
+	"sluice/router/control/config"
+	"sluice/router/control/live"
+	"sluice/router/forward"
+	"sluice/router/listen"
+)
+
+// This file decides when each connection ends in the phase "drain". A client stays while it has messages in flight, or may still
+// get some. An edge router moves to its standby uplink only when its connection ends, so its subscriptions stay announced until
+// then.
+
+// lastDelivery holds the number of messages that a connection has been sent, and the time when that number last changed.
+type lastDelivery struct {
+	count uint64
+	at    time.Time
+}
+
+// A survey is the result of one poll of all connections that have not been ended.
+type survey struct {
+	leaving  []*activity     // all except those to other interior routers
+	pending  expected        // the receivers that may still get messages from any sender
+	backlog  map[string]bool // keys of the addresses at which messages wait for credit, whose senders may have left
+	routing  bool            // some client still has routed links
+	electing bool            // some receiver is still active or standby at a singleActive address
+	inMesh   bool            // another interior router is connected
+	hasJobs  bool
+}
+
+func (s *shutdown) survey() *survey {
+	v := &survey{backlog: make(map[string]bool)}
+	for _, c := range s.State.All() {
+		if s.parted[c.ID] {
+			continue
+		}
+		a := s.look(c)
+		if a.sent > 0 || a.got > 0 {
+			s.busyAt[c.ID] = time.Now()
+		}
+		if a.delivered != s.fed[c.ID].count {
+			s.fed[c.ID] = lastDelivery{a.delivered, time.Now()}
+		}
+		v.pending.add(a.expected)
+		v.routing = v.routing || c.Role == config.RoleNormal && a.routed && !a.onward
+		v.electing = v.electing || a.hasRole
+		if c.Role == config.RoleInterRouter {
+			v.inMesh = true
+		} else {
+			v.leaving = append(v.leaving, a)
+		}
+	}
+	s.State.Shared.Table.Active(func(a *forward.Address) {
+		if a.Measure().Waiting > 0 {
+			v.backlog[a.Key] = true
+		}
+	})
+	return v
+}
+
+// partFinished ends each connection that has no messages in flight and expects none, unless its role is inter-router. That
+// includes edge connections, and so the uplink of an edge router. It returns true when only inter-router connections are
+// left, and no message waits that another router could still take.
+func (s *shutdown) partFinished() (done bool) {
+	v := s.survey()
+	// A receiver that gets messages and sends none loses nothing by staying.
+	s.stalled = slices.ContainsFunc(v.leaving, func(c *activity) bool {
+		unserved := c.sends || c.got == 0 && time.Since(s.fed[c.ID].at) >= settlingSettled
+		return c.receives() && v.pending.reaches(c) && !c.sending && unserved
+	})
+	hasEdges := slices.ContainsFunc(v.leaving, func(c *activity) bool { return c.Role == config.RoleEdge })
+	v.hasJobs = s.jobs.step(!v.inMesh && !hasEdges)
+
+	var finished []*activity
+	busy := make(map[*listen.Connector]bool) // the connections of a pool end together
+	subscribed := make(map[string]bool)
+	for _, c := range v.leaving {
+		if s.isFinished(c, v) {
+			finished = append(finished, c)
+			continue
+		}
+		if c.Connector != nil {
+			busy[c.Connector] = true
+		}
+		if c.Role == config.RoleEdge {
+			for _, key := range c.sources {
+				subscribed[key] = !v.backlog[key] // a subscriber that is behind would keep the connection for ever
+			}
+		}
+	}
+	s.hideSubscriptions(subscribed)
+	for _, c := range finished {
+		// Check again: since the first check, messages may have moved to c from a sender that was checked later.
+		if !busy[c.Connector] && s.look(c.Connection).idle() {
+			s.part(c.Connection)
+		}
+	}
+	switch {
+	case len(v.leaving) > 0:
+		return false
+	case !v.inMesh:
+		return !v.hasJobs || s.Isolate == nil // otherwise a neighbour may still connect
+	}
+	return !v.hasJobs && len(s.State.Undelivered()) == 0
+}
+
+func (s *shutdown) isFinished(c *activity, v *survey) bool {
+	isUplink := c.Role == config.RoleEdge && !c.In
+	switch {
+	case c.Role == config.RoleNormal && time.Since(s.busyAt[c.ID]) < settling:
+		return false // some libraries discard an outcome that arrives together with the end of the connection
+	case isUplink && (v.electing || v.hasJobs):
+		return false // its end would make a standby worker active, and jobs may need it before it has a link for them
+	case c.onward && v.routing:
+		return false // clients go before their brokers: libraries recover from a lost connection, but not from a detached link
+	case !c.idle():
+		return false
+	case !c.receives():
+		return true
+	}
+	awaitsQueued := slices.ContainsFunc(c.sources, func(key string) bool { return v.backlog[key] || s.jobs.needsReader(key) })
+	return time.Since(s.times.began) >= settling && !v.pending.reaches(c) && !awaitsQueued
+}
+
+// hideSubscriptions hides the announced subscriptions, except for those whose keys are in keep.
+func (s *shutdown) hideSubscriptions(keep map[string]bool) {
+	for key, a := range s.announced {
+		if !keep[key] {
+			a.Hide()
+			delete(s.announced, key)
+		}
+	}
+}
+
+// part ends a connection in the way from which its peer recovers fastest. Routers and brokers get a close with the reason,
+// and so do the sluice commands, which do not reconnect. Other clients are disconnected with Driver.HangUp.
+func (s *shutdown) part(c *live.Connection) {
+	if s.parted[c.ID] {
+		return
+	}
+	s.parted[c.ID] = true
+	if c.Connector != nil {
+		c.Connector.End()
+	}
+	why := Error(amqp.CondConnectionForced)
+	if c.In && c.Role == config.RoleNormal && !isCommand(c) {
+		c.Driver.HangUp(why)
+	} else {
+		c.Driver.Close(why)
+	}
+}
+
+func isCommand(c *live.Connection) (is bool) {
+	c.Driver.Do(func(tc *transport.Conn) { is = tc.Opened() && tc.Quirks().Command })
+	return is
+}

@@ -82,8 +82,9 @@ func (m *mixed) backlogMeetsShutdown() {
 // The queue of acceptedJobsMeetShutdown, and its dead-letter address.
 const stoppedQueue, savedQueue = "stopped", "saved"
 
-// acceptedJobsMeetShutdown stops a router that has accepted jobs, once in a run. Another router has a reader of dead letters,
-// and perhaps a worker that is slow and fails some jobs. Each job must be done or become a dead letter.
+// acceptedJobsMeetShutdown stops a router that has accepted jobs, once in a run. Another router perhaps has a worker that
+// is slow and fails some jobs. It has a reader of dead letters, unless a neighbour can keep the jobs until the reader and a
+// worker come. Each job must be done or become a dead letter.
 func (m *mixed) acceptedJobsMeetShutdown() {
 	const n, rule = 20, "a shutdown saves accepted jobs"
 	if m.repair != nil || slices.ContainsFunc(m.probes, func(p *probe) bool { return p.rule == rule }) {
@@ -91,7 +92,11 @@ func (m *mixed) acceptedJobsMeetShutdown() {
 	}
 	p := m.startProbe(rule, 2)
 	p.queue = stoppedQueue
-	p.receive(p.sites[1], savedQueue, 100)
+	hasNeighbour := p.sites[1].router.Inside().Network != nil && !m.memoryLimit && !m.squeezed
+	handsOver := hasNeighbour && m.rng.IntN(2) == 0
+	if !handsOver {
+		p.receive(p.sites[1], savedQueue, 100)
+	}
 	if m.rng.IntN(3) > 0 {
 		w := p.receive(p.sites[1], stoppedQueue, pick(m.rng, []int{1, 5}))
 		w.jobTime = pick(m.rng, []time.Duration{tick, 700 * time.Millisecond})
@@ -105,6 +110,11 @@ func (m *mixed) acceptedJobsMeetShutdown() {
 	m.sleep(m.propagation())
 	reachable := s.sent == n && p.sites[0].router != p.sites[1].router && !m.disrupted(p.begin, time.Now())
 	m.stopRouterAt(slices.Index(m.live, p.sites[0].router), "shuts down", func(r *bubble.Router) { m.unlocked(r.Stop) })
+	if handsOver && reachable {
+		m.sleep(11 * time.Second) // the shutdown's timeout
+		p.receive(p.sites[1], savedQueue, 100)
+		p.receive(p.sites[1], stoppedQueue, 100)
+	}
 	saved := func() bool { return !slices.ContainsFunc(p.ledger.messages, isUnfinished) }
 	switch {
 	case !reachable:

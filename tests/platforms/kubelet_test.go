@@ -63,6 +63,7 @@ func testChartUpgrade(t *testing.T) {
 	clients := steady.Start("orders", serviceURL, serviceURL)
 	defer clients.End(t)
 	cluster(t, `printf '%s\n' 'address {' 'prefix: jobs' 'workQueue: yes' '}' >jobs.conf
+		printf '%s\n' 'address {' 'prefix: backlog' 'workQueue: yes' 'acceptWhen: queued' '}' >>jobs.conf
 		release "$WORK/dist" --set-file config=jobs.conf --set listeners.clients.allowInsecure=true
 		kubectl get pods -o 'jsonpath={..image}' >images
 		fails grep -F :`+oldVersion+` images`)
@@ -71,10 +72,14 @@ func testChartUpgrade(t *testing.T) {
 func testRollout(t *testing.T) {
 	queue, plain := steady.StartJobs("jobs", serviceURL), steady.StartJobs("plain", serviceURL)
 	cluster(t, `kubectl get pods -o custom-columns=:metadata.uid --no-headers >former
+		for pod in sluice-0 sluice-1; do kubectl exec $pod -- sluice send backlog "from $pod" --count 100 --timeout 90s; done
 		kubectl rollout restart statefulset/sluice
 		ready
 		kubectl get pods -o yaml >present
-		fails grep -Ff former present`)
+		fails grep -Ff former present
+		# The backlog had no worker during the rollout.
+		kubectl exec sluice-0 -- sluice receive backlog --count 200 --timeout 90s >backlog
+		for pod in sluice-0 sluice-1; do grep -c "from $pod" backlog | grep -x 100; done`)
 	result, control := queue.End(), plain.End()
 	t.Logf("work queue: %+v; an ordinary address beside it: %+v", result, control)
 	if result.Done != result.Sent {

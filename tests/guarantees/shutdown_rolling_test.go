@@ -1,0 +1,304 @@
+package guarantees
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/amqp/amqptest"
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
+)
+
+var rollingSeeds = flag.Int("rolling.seeds", 12, "number of rolling restarts")
+
+const (
+	entries     = "entries" // a singleActive queue
+	tenantQueue = "acme/q"  // of a tenant that only the edge routers know
+	edgeTenants = config.Role("tenants")
+
+	publishEvery = 50 * time.Millisecond
+	// longestGap is what a subscriber at an edge router may miss while that moves to its standby uplink.
+	longestGap = time.Second
+	// longestHold is how long a stopping router may keep a producer whose jobs arrived after the signal.
+	longestHold = 1500 * time.Millisecond
+)
+
+func withRollingQueues(o *bubble.Options) {
+	queueLine("A").path.configure(o)
+	i := slices.IndexFunc(o.Addresses, func(a config.Address) bool { return a.Prefix == queued })
+	ordered := o.Addresses[i]
+	ordered.Prefix = entries
+	ordered.SingleActive = true
+	ofTenants := o.Addresses[i]
+	ofTenants.Prefix = ""
+	ofTenants.Pattern = "*/q"
+	o.Addresses = append(o.Addresses, ordered, ofTenants, config.Address{Pattern: "*/" + dead, WorkQueue: true})
+	o.Configure = func(c *config.Config) {
+		if c.Router.Mode == config.EdgeMode {
+			tenants := c.Listeners[0]
+			tenants.Port = string(edgeTenants)
+			tenants.MultiTenant = true
+			c.Listeners = append(c.Listeners, tenants)
+		}
+	}
+}
+
+// A resident is a receiver that attaches again when its router has restarted.
+type resident struct {
+	router   string
+	address  string
+	prefetch int
+	jobTime  time.Duration
+	outcome  messaging.DeliveryState
+	workers  []*worker // the last is the present one
+}
+
+// A rollout restarts each router of a random mesh once, and knows what that may cost.
+type rollout struct {
+	*run
+	rng       *rand.Rand
+	mesh      *bubble.Mesh
+	interiors []string
+	edges     []string
+	standby   map[string]bool // the edge routers with two uplinks
+	residents map[string]*resident
+
+	accepted  []*message // jobs that must be done or become dead letters
+	overtaken bool       // a router has warned of the order
+	strayed   bool       // a router has warned of the tenant
+}
+
+func TestShutdown_RollingRestart(t *testing.T) {
+	for seed := range *rollingSeeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			rng := rand.New(rand.NewPCG(uint64(seed), 0))
+			p := path{routers: strings.Split(oneOf(rng, "A-E1", "A-B", "A-B", "A-B-C", "A-B-C"), "-"), configure: withRollingQueues}
+			p.ring = len(p.routers) == 3 && rng.IntN(2) == 0
+			c := cell{path: p, size: small, rtt: oneOf(rng, 0, shortRTT, 100*time.Millisecond)}
+			executeWithoutLedger(t, c, func(r *run) {
+				o := &rollout{run: r, rng: rng, mesh: r.routers[0].Mesh(), standby: map[string]bool{}, residents: map[string]*resident{}}
+				o.addEdges()
+				o.addResidents()
+				for _, id := range o.order() {
+					o.restart(id)
+				}
+				o.checkJobs()
+			})
+		})
+	}
+}
+
+func oneOf[T any](rng *rand.Rand, choices ...T) T { return choices[rng.IntN(len(choices))] }
+
+func (o *rollout) at(id string) site { return site{router: o.mesh.Router(id)} }
+
+func (o *rollout) addEdges() {
+	o.interiors = o.path.routers
+	if o.path.routers[1] == "E1" {
+		o.interiors = []string{"A"}
+		o.edges = []string{"E1"}
+		return
+	}
+	o.unlocked(func() {
+		for i := range o.rng.IntN(3) {
+			id := fmt.Sprint("E", i+1)
+			edge := o.mesh.AddEdge(o.path.options(), id)
+			o.edges = append(o.edges, id)
+			o.standby[id] = o.rng.IntN(2) == 0
+			hubs := o.rng.Perm(len(o.interiors))
+			edge.Join(o.mesh.Router(o.interiors[hubs[0]]))
+			if o.standby[id] {
+				edge.Join(o.mesh.Router(o.interiors[hubs[1]]))
+			}
+		}
+		o.mesh.Settle()
+	})
+}
+
+func (o *rollout) addResidents() {
+	all := slices.Concat(o.interiors, o.edges)
+	add := func(percent int, routers []string, r resident) {
+		if o.rng.IntN(100) < percent && len(routers) > 0 {
+			r.router = oneOf(o.rng, routers...)
+			o.residents[r.address] = &r
+			o.attachResident(&r)
+		}
+	}
+	pace := oneOf(o.rng, 50*time.Millisecond, 700*time.Millisecond, time.Hour)
+	add(60, all, resident{address: queued, prefetch: oneOf(o.rng, 1, 10), jobTime: pace, outcome: messaging.Accepted})
+	add(50, all, resident{address: dead, prefetch: 100, outcome: messaging.Accepted})
+	add(70, all, resident{address: entries, prefetch: 1, jobTime: 100 * time.Millisecond, outcome: messaging.Accepted})
+	add(70, o.interiors, resident{address: tenantQueue, prefetch: 1, jobTime: 100 * time.Millisecond, outcome: badInput})
+	add(100, o.interiors, resident{address: "acme/" + dead, prefetch: 100, outcome: messaging.Accepted})
+	add(100, o.edges, resident{address: topic, prefetch: 100, outcome: messaging.Accepted})
+	o.sleep(12 * time.Second) // for the election of the single active worker
+}
+
+func (o *rollout) attachResident(r *resident) {
+	w := o.worker(o.at(r.router), r.address, r.prefetch, r.jobTime)
+	w.decide = func() messaging.DeliveryState { return r.outcome }
+	r.workers = append(r.workers, w)
+}
+
+// order is that of the guide, with interior routers first, or any other.
+func (o *rollout) order() []string {
+	ids := slices.Concat(o.interiors, o.edges)
+	shuffled := ids[:oneOf(o.rng, len(o.interiors), len(ids))]
+	o.rng.Shuffle(len(shuffled), func(i, j int) { shuffled[i], shuffled[j] = shuffled[j], shuffled[i] })
+	return ids
+}
+
+// submit has n jobs accepted, and leaves their sender attached.
+func (o *rollout) submit(s *sender, n int) *sender {
+	o.Helper()
+	first := len(o.messages)
+	s.send(n)
+	o.await(timeout, "the outcomes", func() bool { return s.sent == n && !s.waiting() })
+	for _, m := range o.messages[first:] {
+		if m.sender == s {
+			o.accepted = append(o.accepted, m)
+		}
+	}
+	return s
+}
+
+func (o *rollout) restart(id string) {
+	at := o.at(id)
+	o.submit(o.sender(at, entries), 20).close()
+	if slices.Contains(o.edges, id) {
+		tenant := site{router: at.router, hostname: "acme"}
+		link := o.dial("tenant", tenant, edgeTenants).begin(0, false, sessionWindow).attach(amqptest.Sending("tenant", 0, "q"))
+		o.submit(o.senderOn(link), 10).close()
+	}
+	producer := o.submit(o.sender(site{router: at.router, rtt: 20 * time.Millisecond}, queued), oneOf(o.rng, 5, 60, 400))
+	checkGap := o.publishBeside(id)
+
+	first := len(o.messages)
+	producer.send(3) // these are on their way when the signal comes
+	o.sleep(time.Millisecond)
+	late := slices.DeleteFunc(slices.Clone(o.messages[first:]), func(m *message) bool { return m.sender != producer })
+	o.accepted = append(o.accepted, late...) // Proton and rhea would not resend them
+	o.unlocked(at.router.Stop)
+	if !o.eventually(longestHold, func() bool { return producer.ended }) {
+		o.Errorf("%s holds its producer", id)
+	}
+	o.unlocked(at.router.Ended)
+	checkGap()
+	o.checkLog(id)
+
+	o.unlocked(func() { at.router.Restart() })
+	for _, address := range []string{queued, dead, entries, tenantQueue, "acme/" + dead, topic} {
+		r := o.residents[address]
+		if r != nil && r.router == id {
+			o.attachResident(r)
+		}
+	}
+	o.submit(o.sender(o.at(id), entries), 3).close()
+	o.sleep(oneOf(o.rng, 0, 0, 8*time.Second))
+}
+
+// publishBeside publishes at an interior router while another one stops, if the subscriber can expect those messages. The function
+// that it returns ends that, and checks the subscriber's longest gap.
+func (o *rollout) publishBeside(stopping string) (check func()) {
+	subscriber := o.residents[topic]
+	others := slices.DeleteFunc(slices.Clone(o.interiors), func(id string) bool { return id == stopping })
+	splits := len(o.interiors) == 3 && !o.path.ring && stopping == "B"
+	if subscriber == nil || !o.standby[subscriber.router] || len(others) == len(o.interiors) || splits {
+		return func() {}
+	}
+	o.sleep(6 * time.Second) // the standby uplink may still be connecting after the previous restart
+	w := subscriber.workers[len(subscriber.workers)-1]
+	publisher := o.readySender(o.at(oneOf(o.rng, others...)), topic)
+	var publish func()
+	var gap time.Duration
+	lastAt := time.Now()
+	received := len(w.received)
+	publish = func() {
+		if len(w.received) > received {
+			received = len(w.received)
+			lastAt = time.Now()
+		}
+		gap = max(gap, time.Since(lastAt))
+		if publisher.open() {
+			publisher.send(1)
+			o.after(publishEvery, publish)
+		}
+	}
+	publish()
+	return func() {
+		o.sleep(time.Second)
+		if gap > longestGap+4*o.rtt {
+			o.Errorf("while %s stopped, the subscriber at %s got nothing for %v", stopping, subscriber.router, gap)
+		}
+		publisher.conn.abort()
+	}
+}
+
+// checkLog fails on a logged loss, unless no neighbour could take the jobs. That is so only at a sole interior router.
+func (o *rollout) checkLog(id string) {
+	alone := len(o.interiors) == 1 && id == "A"
+	if alone {
+		o.accepted = nil
+	}
+	for _, line := range o.mesh.Router(id).Inside().Logs.Recent(100) {
+		o.overtaken = o.overtaken || strings.Contains(line.Text, "can overtake")
+		o.strayed = o.strayed || strings.Contains(line.Text, "dead letters could leave")
+		if strings.Contains(line.Text, "jobs are lost") && !alone {
+			o.Errorf("%s: %s", id, line.Text)
+		}
+	}
+}
+
+func (o *rollout) checkJobs() {
+	o.sleep(15 * time.Second)
+	o.checkEntries()
+	hung := o.residents[queued]
+	if hung != nil {
+		hung.workers[len(hung.workers)-1].conn.abort()
+	}
+	for _, address := range []string{queued, entries, tenantQueue, "acme/" + dead} {
+		o.worker(o.at("A"), address, 100, 0)
+	}
+	outsider := o.worker(o.at("A"), dead, 100, 0)
+	o.eventually(timeout, func() bool { return !slices.ContainsFunc(o.accepted, isUnfinished) })
+	lost := slices.DeleteFunc(slices.Clone(o.accepted), func(m *message) bool { return !isUnfinished(m) })
+	if len(lost) > 0 {
+		o.Errorf("%d of %d jobs are lost, the first is %v", len(lost), len(o.accepted), lost[0])
+	}
+	readers := []*worker{outsider}
+	if o.residents[dead] != nil {
+		readers = append(readers, o.residents[dead].workers...)
+	}
+	for _, w := range readers {
+		if !o.strayed && slices.ContainsFunc(w.received, func(m *message) bool { return m.sender.name == "tenant" }) {
+			o.Error("dead letters have left their tenant without a warning")
+		}
+	}
+}
+
+// checkEntries checks that the entries from each router have first arrived in their order, unless a router has warned.
+func (o *rollout) checkEntries() {
+	r := o.residents[entries]
+	if r == nil || o.overtaken {
+		return
+	}
+	last := make(map[string]int)
+	seen := make(map[*message]bool)
+	for _, w := range r.workers {
+		for _, m := range w.received {
+			from := m.sender.conn.router.ID
+			if !seen[m] && m.number < last[from] {
+				o.Errorf("%v was overtaken by message %d without a warning", m, last[from])
+				return
+			}
+			seen[m] = true
+			last[from] = max(last[from], m.number)
+		}
+	}
+}

@@ -29,6 +29,7 @@ type survey struct {
 	backlog  map[string]bool // keys of the addresses at which messages wait for credit, whose senders may have left
 	routing  bool            // some client still has routed links
 	electing bool            // some receiver is still active or standby at a singleActive address
+	sending  bool            // some client may still send, or waits for outcomes
 	inMesh   bool            // another interior router is connected
 	hasJobs  bool
 }
@@ -48,6 +49,7 @@ func (s *shutdown) survey() *survey {
 		}
 		v.pending.add(a.expected)
 		v.routing = v.routing || c.Role == config.RoleNormal && a.routed && !a.onward
+		v.sending = v.sending || c.Role == config.RoleNormal && a.sending
 		v.electing = v.electing || a.hasRole
 		if c.Role == config.RoleInterRouter {
 			v.inMesh = true
@@ -114,8 +116,8 @@ func (s *shutdown) isFinished(c *activity, v *survey) bool {
 	switch {
 	case c.Role == config.RoleNormal && time.Since(s.busyAt[c.ID]) < settling:
 		return false // some libraries discard an outcome that arrives together with the end of the connection
-	case isUplink && (v.electing || v.hasJobs):
-		return false // its end would make a standby worker active, and jobs may need it before it has a link for them
+	case isUplink && (v.electing || v.hasJobs || v.sending):
+		return false // its end would make a standby worker active, and jobs may need even a standby uplink
 	case c.onward && v.routing:
 		return false // clients go before their brokers: libraries recover from a lost connection, but not from a detached link
 	case !c.idle():

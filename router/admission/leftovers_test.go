@@ -25,7 +25,7 @@ func TestQueuesThatAUserMayMake(t *testing.T) {
 			c := NewConnection(rt, nil, zerolog.Nop(), nil, nil)
 			c.Tenant, c.User = tenant, user
 			made++
-			return found(rt.makeQueue(address.Parse(fmt.Sprint("q", made), rt.Identity), c))
+			return found(rt.makeQueue(address.Parse(fmt.Sprint("q", made), rt.Identity), c.leftovers()))
 		}
 		for _, want := range []string{"M0q1", "M0q2", "M0q3", "M0q4", "amqp:resource-limit-exceeded"} {
 			equal(t, "one user", makeQueue("", "ada"), want)

@@ -63,7 +63,8 @@ func testChartUpgrade(t *testing.T) {
 	clients := steady.Start("orders", serviceURL, serviceURL)
 	defer clients.End(t)
 	cluster(t, `printf '%s\n' 'address {' 'prefix: jobs' 'workQueue: yes' '}' >jobs.conf
-		printf '%s\n' 'address {' 'prefix: backlog' 'workQueue: yes' 'acceptWhen: queued' '}' >>jobs.conf
+		printf '%s\n' 'address {' 'prefix: backlog' 'workQueue: yes' 'acceptWhen: queued' 'deadLetterAddress: failed' '}' >>jobs.conf
+		printf '%s\n' 'address {' 'prefix: failed' 'workQueue: yes' '}' >>jobs.conf
 		release "$WORK/dist" --set-file config=jobs.conf --set listeners.clients.allowInsecure=true
 		kubectl get pods -o 'jsonpath={..image}' >images
 		fails grep -F :`+oldVersion+` images`)

@@ -199,7 +199,7 @@ func serveSubscriptions(broker *Peer, exists bool) (names []string) {
 				if l.asked.Source != nil {
 					names = append(names, strings.TrimRight(l.asked.Name, "0123456789"))
 				}
-				refused[s] = l.asked.Source == nil && !(exists && l.asked.Name == "sub")
+				refused[s] = l.asked.Source == nil && (!exists || l.asked.Name != "sub")
 				if !refused[s] {
 					l.accept()
 					continue

@@ -52,9 +52,9 @@ func TestMistypedPasswordsAreNeverQuoted(t *testing.T) {
 				r := new(reporter)
 				sections := expand(parseText(file, text, r), r)
 				if secret[0] == userSection {
-					(&meshLoader{reporter: r}).load(file, sections)
+					_, _, _ = (&meshLoader{reporter: r}).load(file, sections)
 				} else {
-					assemble(sections, Options{ID: "R"}, r)
+					_, _ = assemble(sections, Options{ID: "R"}, r)
 				}
 				got := strings.ToLower(append(r.mistakes, r.warnings...).Error())
 				if strings.Contains(got, "qzx7") || strings.Contains(got, "wvk9") {

@@ -16,7 +16,7 @@ var anonymously = &goamqp.ConnOptions{SASLType: goamqp.SASLTypeAnonymous()}
 
 // startBacklog starts a router that stands in for a broker whose queue "backlog" is never empty. It returns the port.
 func startBacklog(t *testing.T) (port string) {
-	broker := harness.Start(t, "address {\n  prefix: backlog\n  workQueue: yes\n}\n")
+	broker := harness.Start(t, harness.Listeners("", "address {\n  prefix: backlog\n  workQueue: yes\n}\n"))
 	conn, err := goamqp.Dial(ctx(t), "amqp://"+broker.AMQP[0], anonymously)
 	must(t, err)
 	session, err := conn.NewSession(ctx(t), nil)

@@ -8,7 +8,9 @@ import (
 // Shutdown and monitoring see links only as links.Link, so they cannot overlook a kind.
 func TestOneViewOfALink(t *testing.T) {
 	for _, f := range load(t) {
-		if f.test || f.dir != "router/control/live" && f.path != "router/internal/assembly/shutdown/activity.go" {
+		// jobs.go takes jobs back, which only a Sender can have.
+		inShutdown := f.dir == "router/internal/assembly/shutdown" && f.path != f.dir+"/jobs.go"
+		if f.test || f.dir != "router/control/live" && !inShutdown {
 			continue
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {

@@ -23,7 +23,9 @@ const hiddenText = "this text is not valid here, and is not shown because it may
 var passwordPattern = `pass?wo?r?d|` + withOneTypo("password")
 
 // secretName matches the name of a password, even if it is misspelled. Its group is the text that follows the name.
-var secretName = regexp.MustCompile(`(?is)(?:` + passwordPattern + `|` + withOneTypo("secret") + `)(?:-?file)?(.*)`)
+var secretName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?is)(?:` + passwordPattern + `|` + withOneTypo("secret") + `)(?:-?file)?(.*)`)
+})
 
 // withOneTypo returns a pattern that matches word, also with one letter missing, wrong, added, or swapped with the next one.
 func withOneTypo(word string) string {
@@ -47,7 +49,7 @@ type secretTracker struct {
 
 // noteName must be called for the names of a file in their order, before any problem with the name is reported.
 func (t *secretTracker) noteName(name string, pos Position) {
-	secret := secretName.FindStringSubmatch(name)
+	secret := secretName().FindStringSubmatch(name)
 	mayBePart := t.afterSecret || secret != nil && secret[1] != ""
 	// After many suspects the file cannot be valid, and the slow comparison of names is skipped.
 	suspect := mayBePart && (t.hides(pos) || len(t.suspects) > maxMistakes || !resemblesName(name))
@@ -59,11 +61,13 @@ func (t *secretTracker) noteName(name string, pos Position) {
 
 // joinedSecret matches a password attribute inside another value. YAML joins an indented line to the preceding value if the
 // line has no colon with a space after it.
-var joinedSecret = regexp.MustCompile(`(?is)\s\W*(?:sasl-?)?(?:` + passwordPattern + `).`)
+var joinedSecret = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?is)\s\W*(?:sasl-?)?(?:` + passwordPattern + `).`)
+})
 
 // noteValue must be called for the value of each attribute, before the value is checked.
 func (t *secretTracker) noteValue(name string, v value) {
-	if !files.IsSecret(name) && joinedSecret.MatchString(v.text) {
+	if !files.IsSecret(name) && joinedSecret().MatchString(v.text) {
 		t.hideFrom(v.pos)
 	}
 }

@@ -39,8 +39,8 @@ type heir struct {
 }
 
 // NewHeir returns a hop for one offer of jobs to the router at the other end of w. With checkTenant, that router takes a job
-// only if it knows the job's tenant. Consecutive offers of a queue have consecutive numbers. The result is nil if the router cannot
-// do what is asked.
+// only if it knows the job's tenant. Consecutive offers of a queue have consecutive numbers. The result is nil if the way is not
+// ready, if the router takes no jobs over, or if checkTenant is set and the router cannot check tenants.
 func (w *Way) NewHeir(number int, checkTenant bool) *Hop {
 	if !w.ready() || !w.peer.TakesJobs || checkTenant && !w.peer.ChecksTenants {
 		return nil
@@ -70,8 +70,8 @@ func (c *Copy) heir() *heir {
 	return c.outlet.hop.heir
 }
 
-// answer returns what to do with n offered jobs for which the neighbour has sent state. Every failure is a return, including
-// a rejection for lack of permission, because no worker has had the jobs.
+// answer returns the action for n offered jobs, given the delivery state that the neighbour has sent for them. Any outcome other
+// than accepted returns the jobs to their queue, even a rejection for lack of permission, because no worker has had the jobs.
 func (h *heir) answer(state *messaging.DeliveryState, settled bool, n int) settle.Action {
 	switch {
 	case state.Kind == messaging.StateAccepted:

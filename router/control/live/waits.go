@@ -84,8 +84,8 @@ func (st *State) waitOf(k *knownLink, l *links.Status) (links.WaitReason, string
 	return reason, waits
 }
 
-// deadLetterWait returns the dead-letter address that holds a sender up, or nil, and what the sender waits for there. The argument
-// waits is what it seems to wait for at its own address.
+// deadLetterWait returns the dead-letter address that holds a sender up, or nil, and the value of the attribute waitsFor at that
+// address. The argument waits is the value of waitsFor at the address that the sender sends to.
 func (st *State) deadLetterWait(k *knownLink, waits string) (*forward.Address, string) {
 	if t := k.tally.DeadLetters; t != nil {
 		to, _ := t.Of.(*forward.Address)

@@ -24,7 +24,7 @@ type lastDelivery struct {
 
 // A survey is the result of one poll of all connections that have not been ended.
 type survey struct {
-	leaving  []*activity     // all except those to other interior routers
+	leaving  []*activity     // all connections except inter-router connections
 	pending  expected        // the receivers that may still get messages from any sender
 	backlog  map[string]bool // keys of the addresses at which messages wait for credit, whose senders may have left
 	routing  bool            // some client still has routed links

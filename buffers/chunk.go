@@ -38,11 +38,12 @@ var largeMade atomic.Int64 // bytes of Chunks above MaxChunk that the collector 
 // A Chunk is counted memory. Its bytes may be written only by the one who got
 // it, and only where no Slice has been handed out.
 type Chunk struct {
-	refs   atomic.Int32
-	class  uint8
-	stripe stripe
-	b      []byte
-	holder *Holder // where it counts; nil for nowhere
+	refs     atomic.Int32
+	class    uint8
+	stripe   stripe
+	gathered bool // see Content.Gather
+	b        []byte
+	holder   *Holder // where it counts; nil for nowhere
 }
 
 // GetChunk returns a Chunk of at least size bytes with one reference, which counts at h
@@ -99,6 +100,10 @@ func (c *Chunk) Release(n int32) {
 		panic(fmt.Sprintf("BUG: chunk of %d bytes released more often than retained (%d)", len(c.b), left))
 	default:
 		counts[c.class].held.add(c.stripe, -1, maxSlack)
+		if c.gathered {
+			c.gathered = false
+			c.holder.countGathered(-int64(len(c.b)))
+		}
 		c.holder.countChunk(c.stripe, -int64(len(c.b)))
 		c.holder = nil
 		poison(c.b)

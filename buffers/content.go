@@ -308,13 +308,13 @@ func (c *Content) Compact() {
 func (c *Content) CompactLast() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	at, n := len(c.pieces), 0
-	if at == 0 {
+	if len(c.pieces) == 0 {
 		return
 	}
-	pinned := c.pieces[at-1].s.c
-	for ; at > 0 && c.pieces[at-1].s.c == pinned; at-- {
-		n += c.pieces[at-1].s.Len()
+	at, n := c.lastChunkAt(), 0
+	pinned := c.pieces[at].s.c
+	for _, p := range c.pieces[at:] {
+		n += p.s.Len()
 	}
 	if pinned == c.tail || n*CompactRatio >= len(pinned.b) {
 		return
@@ -327,6 +327,15 @@ func (c *Content) CompactLast() {
 	clear(c.pieces[at+1:])
 	c.pieces[at].s = own.Slice(0, n)
 	c.pieces = c.pieces[:at+1]
+}
+
+// lastChunkAt returns the index from which all pieces are in one Chunk. The caller holds c.mu.
+func (c *Content) lastChunkAt() int {
+	at := max(len(c.pieces)-1, 0)
+	for at > 0 && c.pieces[at-1].s.c == c.pieces[at].s.c {
+		at--
+	}
+	return at
 }
 
 // Prefix appends to buf the first bytes of the message, up to max, as far as

@@ -98,17 +98,28 @@ func (u Upload) AbortIfStalled(now, timeout int64) (aborted bool) {
 	// An ordered stream (an incomplete message with several destinations) may be waiting for receivers that only its root,
 	// the first router where it has several, knows about.
 	case r.current.ordered != nil && !r.current.ordered.Root():
-	case r.paused() || r.Held() && r.Session().Full():
-		r.current.progressed(now)
-	case now-r.current.progressAt >= timeout:
-		remedy := "send it without pauses, or raise stallTimeoutSeconds of the address"
-		if r.Session().Full() {
-			remedy = "other links have filled its session, so send large messages on separate sessions"
-		}
-		r.reject(fmt.Sprintf("the message blocked its receivers and made no progress for %v; %s", time.Duration(timeout), remedy))
+	case r.hasStalled(now, timeout):
+		r.reject(fmt.Sprintf("the message blocked its receivers and made no progress for %v; %s", time.Duration(timeout), r.stallRemedy()))
 		return true
 	}
 	return false
+}
+
+// hasStalled reports whether the arriving message has made no progress for timeout. It restarts that time while the router
+// itself keeps the link paused.
+func (r *Receiver) hasStalled(now, timeout int64) bool {
+	if r.paused() || r.Held() && r.Session().Full() {
+		r.current.progressed(now)
+	}
+	return now-r.current.progressAt >= timeout
+}
+
+// stallRemedy returns the advice for the sender of a stalled message.
+func (r *Receiver) stallRemedy() string {
+	if r.Session().Full() {
+		return "other links have filled its session, so send large messages on separate sessions"
+	}
+	return "send it without pauses, or raise stallTimeoutSeconds of the address"
 }
 
 // Blocked reports whether the incoming link is paused because the message's receivers do not take it, and the message has

@@ -5,7 +5,8 @@ import "sluice/links"
 // sides is what an address knows of where its destinations are, for links of
 // edge connections. It is guarded by the lock of the address.
 type sides struct {
-	elsewhere int        // destinations that are on no side
+	elsewhere int32      // destinations that are on no side
+	selective int32      // destinations that do not take messages from everywhere
 	edges     *edgeSides // nil until the address has a link of an edge connection
 }
 
@@ -69,7 +70,7 @@ func (s *sides) count(side *links.Side, n int) {
 	before := s.extent()
 	switch total := s.on(side) + n; {
 	case side == nil:
-		s.elsewhere += n
+		s.elsewhere += int32(n)
 	case total == 0:
 		s.ensureEdges().counts.delete(side)
 	default:

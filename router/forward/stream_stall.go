@@ -148,8 +148,8 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 // router cannot know that for other routers, and assumes so. For the local receivers of a balanced or closest address,
 // abortStalled makes that decision instead.
 func (a lockedAddress) blocksOthers() bool {
-	if a.dests.selective > 0 || !a.multicasts() {
-		return a.dests.selective > 0
+	if a.dests.sides.selective > 0 || !a.multicasts() {
+		return a.dests.sides.selective > 0
 	}
 	messages, _ := a.waits.load()
 	return messages > 1 || slices.ContainsFunc(a.dests.list, func(dest *Destination) bool { return dest.Pending() > 0 })

@@ -1,0 +1,93 @@
+package buffers
+
+import "sync/atomic"
+
+// A gathered message is one that cannot leave the router before its end has arrived. If its chunks counted in the share of its
+// sender, the sender would be paused and wait for itself. They count in a separate budget instead, until they are released.
+//
+// That budget is the memory that is free beyond half of the limit, because the shares have to divide the other half. One holder
+// can take two thirds of it, and one group of holders four fifths.
+
+const (
+	// A holder, or a group, may have this many times the budget that remains.
+	holderGatherFactor = 2
+	groupGatherFactor  = 4
+	// gatherWithoutLimit is the budget in bytes of a pool without a limit.
+	gatherWithoutLimit = 2 << 30
+)
+
+// A gatherBudget counts the gathered chunks of a Pool, in bytes.
+type gatherBudget struct {
+	total  atomic.Int64
+	mu     mutex[gatherBudget] // guards groups
+	groups map[string]int64
+}
+
+func (b *gatherBudget) add(group string, n int64) {
+	b.total.Add(n)
+	if group == "" {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.groups == nil {
+		b.groups = make(map[string]int64)
+	}
+	b.groups[group] += n
+	if b.groups[group] == 0 {
+		delete(b.groups, group)
+	}
+}
+
+func (b *gatherBudget) ofGroup(group string) int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.groups[group]
+}
+
+// SetGroup names the tenant or user whose holders share a part of the budget for gathered messages. It must be called before
+// Content.Gather is called for any message of the holder.
+func (h *Holder) SetGroup(name string) {
+	if h != nil {
+		h.group = name
+	}
+}
+
+// GatherRoom returns how many more bytes of the holder can be gathered. It is negative if the holder has too many.
+func (h *Holder) GatherRoom() int64 {
+	if h == nil {
+		return gatherWithoutLimit
+	}
+	p := h.pool.orProcess()
+	remaining := gatherWithoutLimit - p.gathered.total.Load()
+	if p.Limit() != 0 {
+		remaining = p.Free() - p.Limit()/2
+	}
+	room := (holderGatherFactor*remaining - h.gathered.Load()) / (holderGatherFactor + 1)
+	if h.group != "" {
+		room = min(room, (groupGatherFactor*remaining-p.gathered.ofGroup(h.group))/(groupGatherFactor+1))
+	}
+	return room
+}
+
+// countGathered moves n bytes from the holder's share to the budget for gathered messages, or back if n is negative.
+func (h *Holder) countGathered(n int64) {
+	h.gathered.Add(n)
+	h.pool.orProcess().gathered.add(h.group, n)
+	h.add(-n)
+}
+
+// Gather moves the chunks of a message that nobody reads yet into the budget for gathered messages. The caller has checked
+// Holder.GatherRoom. The first call passes 0 for done, and each further call the previous result. All calls for the messages of one
+// holder must be made under one lock.
+func (c *Content) Gather(done int) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range c.pieces[min(done, len(c.pieces)):] {
+		if chunk := p.s.c; chunk.holder != nil && !chunk.gathered {
+			chunk.gathered = true
+			chunk.holder.countGathered(int64(len(chunk.b)))
+		}
+	}
+	return c.lastChunkAt()
+}

@@ -21,6 +21,7 @@ import (
 
 func TestAddressSectionsInOneLine(t *testing.T) {
 	const queue = "balanced, a work queue, "
+	const streamed = ", a large job is streamed and may get only one attempt (no wholeBytes)"
 	var sections []config.Address
 	var want []string
 	for _, c := range []struct {
@@ -32,12 +33,14 @@ func TestAddressSectionsInOneLine(t *testing.T) {
 		{"broker", config.Address{EgressPhase: 1, Fallback: true}, "balanced, through a waypoint, with a fallback address"},
 		{"strict", config.Address{Redeliver: true, WithoutReceiver: "release", UnsettledTimeout: time.Minute, MulticastPatience: 2100 * time.Millisecond},
 			"balanced, redeliver, messages are released without a receiver, receivers must settle within 1m0s, a slow receiver holds up others for at most 2s"},
-		{"jobs", config.Address{WorkQueue: true, Retry: time.Minute, DeadLetterAddress: "failed"}, queue + `a failing job is tried for 1m0s and then goes to "failed"`},
-		{"failed", config.Address{WorkQueue: true}, queue + "dead letters are kept until a reader accepts or rejects them"},
+		{"jobs", config.Address{WorkQueue: true, Retry: time.Minute, DeadLetterAddress: "failed"}, queue + `a failing job is tried for 1m0s and then goes to "failed"` + streamed},
+		{"failed", config.Address{WorkQueue: true, WholeBytes: 32 << 20}, queue + "dead letters are kept until a reader accepts or rejects them, " +
+			"jobs up to 32Mi arrive whole if memory allows (others may get only one attempt)"},
+		{"whole", config.Address{WholeBytes: 1 << 20}, "balanced, messages up to 1Mi arrive whole if memory allows"},
 		{"single", config.Address{SingleActive: true}, "balanced, a work queue with a single active receiver, " +
-			"a failing job is tried for about 4s (no retrySeconds) and then is rejected (no deadLetterAddress)"},
+			"a failing job is tried for about 4s (no retrySeconds) and then is rejected (no deadLetterAddress)" + streamed},
 		{"early", config.Address{WorkQueue: true, Retry: time.Second, AcceptWhen: "queued"}, queue +
-			"a failing job is tried for 1s and then is dropped (no deadLetterAddress), a job that is not durable is accepted when it is in memory"},
+			"a failing job is tried for 1s and then is dropped (no deadLetterAddress), a job that is not durable is accepted when it is in memory" + streamed},
 	} {
 		match, err := address.ParsePattern(c.name)
 		if err != nil {

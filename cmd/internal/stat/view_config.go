@@ -105,6 +105,7 @@ var configAddresses = &View{
 		of(count, "retry-seconds", "retrySeconds").onlyWide(),
 		of(text, "dead-letters", "deadLetterAddress").onlyWide(),
 		of(text, "accept-when", "acceptWhen").onlyWide(),
+		of(size, "whole", "wholeBytes").unlessZero().onlyWide(),
 	},
 }
 

@@ -1,6 +1,7 @@
 package treatment
 
 import (
+	"math"
 	"maps"
 	"testing"
 	"time"
@@ -42,14 +43,34 @@ func TestTreatment_HasEverySetting(t *testing.T) {
 		Distribution: config.Topic, Priority: 1, IngressPhase: 2, EgressPhase: 3, Fallback: true,
 		WaitingHighBytes: 4, WaitingLowBytes: 5, WaitingHighCount: 6, WaitingLowCount: 7, SingleActive: true, Retry: 8 * time.Second,
 		DeadLetterAddress: "dead", AcceptWhen: "queued", WithoutReceiver: "release", UnsettledTimeout: 9, MulticastPatience: 10, StallTimeout: 11,
+		WholeBytes: 12,
 	})
 	want := forward.Treatment{
 		Distribution: forward.Multicast, Topic: true, Priority: 1, Ingress: 2, Egress: 3, Fallback: true,
 		HighBytes: 4, LowBytes: 5, HighCount: 6, LowCount: 7, Redeliver: true, WorkQueue: true, SingleActive: true, RetrySeconds: 8,
 		DeadLetter: "dead", AcceptQueued: true, Release: true, UnsettledTimeout: 9, Patience: 10, StallTimeout: 11,
+		WholeBytes: 12,
 	}
 	if got != want {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestTreatment_LimitsWholeBytes(t *testing.T) {
+	for given, want := range map[int64]int64{math.MinInt64: 0, -1: 0, 1 << 30: 1 << 30, 1<<30 + 1: 1 << 30, math.MaxInt64: 1 << 30} {
+		if got := treatment(&config.Address{WholeBytes: given}).WholeBytes; got != want {
+			t.Errorf("WholeBytes %d becomes %d, want %d", given, got, want)
+		}
+	}
+}
+
+func TestDriftOptions_WholeBytes(t *testing.T) {
+	for given, want := range map[int64]string{0: "", 1234: "wholeBytes=1234", 32 << 20: "wholeBytes=32Mi"} {
+		a := config.DefaultAddress()
+		a.WholeBytes = given
+		if got := driftOptions(&a); got != want {
+			t.Errorf("WholeBytes %d gives %q, want %q", given, got, want)
+		}
 	}
 }
 

@@ -253,6 +253,7 @@ address:
   retrySeconds: []
   deadLetterAddress: []
   acceptWhen: ["done", "queued"]
+  wholeBytes: []
 linkRoute:
   prefix: []
   pattern: []

@@ -7,6 +7,7 @@ const options = (r) => [
   r.workQueue && "work queue", r.singleActive && "single active receiver",
   r.retrySeconds > 0 && `retry for ${duration(r.retrySeconds)}`, r.deadLetterAddress && `dead letters to ${r.deadLetterAddress}`,
   r.acceptWhen === "queued" && "accepted when queued",
+  r.wholeBytes > 0 && `whole messages up to ${configuredBytes(r.wholeBytes)}`,
   r.withoutReceiver === "release" && "release without a receiver",
   r.unsettledTimeoutSeconds > 0 && `settle within ${duration(r.unsettledTimeoutSeconds)}`,
   r.multicastPatienceSeconds > 0 && `skip slow receivers after ${duration(r.multicastPatienceSeconds)}`,

@@ -165,6 +165,12 @@ address: [{prefix: uploads, workQueue: true, acceptWhen: queued, deadLetterAddre
 `
 		attributes = append(attributes, "acceptWhen")
 	}
+	if cmp.Or(before.release, after.release).wholeBytes {
+		full += `---
+address: [{prefix: images, workQueue: true, wholeBytes: 32Mi}]
+`
+		attributes = append(attributes, "wholeBytes")
+	}
 	writeFile(t, home, "full.yaml", full)
 	before.await(t, home, "mesh apply full.yaml --dir paris", "")
 	exports := map[string]string{"shown.conf": "", "shown.yaml": " -o yaml", "shown.json": " -o json"}

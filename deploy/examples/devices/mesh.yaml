@@ -1,6 +1,7 @@
 address:
   # Every subscriber gets each reading. One that holds up the devices for 5 s is skipped.
-  - {prefix: telemetry, distribution: topic, multicastPatienceSeconds: 5}
+  # With wholeBytes, a device that loses its connection halfway through a message does not disturb the subscribers.
+  - {prefix: telemetry, distribution: topic, multicastPatienceSeconds: 5, wholeBytes: 32Mi}
 policy: {enableVhostPolicy: true}
 vhost:
   - hostname: $default

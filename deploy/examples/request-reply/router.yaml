@@ -3,4 +3,4 @@ listener:
   - {host: 127.0.0.1, port: 5672, idleTimeoutSeconds: 60}
 address:
   # If an instance of the service disconnects, its unfinished requests go to another.
-  - {prefix: upper, workQueue: true, retrySeconds: 10}
+  - {prefix: upper, workQueue: true, retrySeconds: 10, wholeBytes: 32Mi}

@@ -8,4 +8,5 @@ address:
     unsettledTimeoutSeconds: 600  # a job may take ten minutes
     retrySeconds: 300             # one that fails is tried for five minutes
     deadLetterAddress: failed     # and then goes here, like one that a worker rejects
-  - {prefix: failed, workQueue: true}
+    wholeBytes: 32Mi              # a broken upload does not reach a worker
+  - {prefix: failed, workQueue: true, wholeBytes: 32Mi}

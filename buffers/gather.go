@@ -5,8 +5,8 @@ import "sync/atomic"
 // A gathered message is one that cannot leave the router before its end has arrived. If its chunks counted in the share of its
 // sender, the sender would be paused and wait for itself. They count in a separate budget instead, until they are released.
 //
-// That budget is the memory that is free beyond half of the limit, because the shares have to divide the other half. One holder
-// can take two thirds of it, and one group of holders four fifths.
+// That budget is half of the limit, less what the process needs for itself, because the shares have to divide the other half. It
+// never includes the spare memory. One holder can take two thirds of the budget, and one group of holders four fifths.
 
 const (
 	// A holder, or a group, may have this many times the budget that remains.
@@ -61,7 +61,7 @@ func (h *Holder) GatherRoom() int64 {
 	p := h.pool.orProcess()
 	remaining := gatherWithoutLimit - p.gathered.total.Load()
 	if p.Limit() != 0 {
-		remaining = p.Free() - p.Limit()/2
+		remaining = min(p.Limit()/2-p.rest.Load()-p.gathered.total.Load(), p.Available())
 	}
 	room := (holderGatherFactor*remaining - h.gathered.Load()) / (holderGatherFactor + 1)
 	if h.group != "" {

@@ -199,7 +199,7 @@ func (r *Receiver) endTuning() {
 		t.deliveries.Close()
 		if t.gathering != nil {
 			t.gathering.window.Close()
-			t.gathering.whole.timer.Stop()
+			t.gathering.timer.Stop()
 		}
 	}
 }

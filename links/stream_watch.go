@@ -1,0 +1,71 @@
+package links
+
+import (
+	"fmt"
+	"time"
+)
+
+// This file watches the memory of a message that is still arriving. Whether it may be gathered, or kept for another attempt, is
+// decided when its bytes move. But other connections can take memory while no bytes move, so a timer checks both again.
+//
+// The methods of Receiver run under the lock of the incoming link's connection.
+
+// uploadCheck is the interval between two checks.
+const uploadCheck = 500 * time.Millisecond
+
+// watchUpload starts the timer. It keeps running for as long as each check finds an incomplete message.
+func (r *Receiver) watchUpload() {
+	timer := &r.gatheringState().timer
+	if !timer.Running() && !r.gone {
+		timer.Set(r.Conn(), uploadCheck, r.checkUpload)
+	}
+}
+
+func (r *Receiver) checkUpload() {
+	m := &r.current
+	switch rule, gathering := r.gatheringRule(); {
+	case gathering:
+		r.rejectIfSilent(rule)
+	case m.d != nil && m.state == messageForwarded:
+		r.freeKeptIfPaused()
+	default:
+		return
+	}
+	r.watchUpload()
+}
+
+// rejectIfSilent rejects a gathered message that has made no progress for its stall timeout, if the remaining memory would not
+// hold another message of the permitted size.
+func (r *Receiver) rejectIfSilent(rule GatherRule) {
+	if rule.StallTimeout == 0 || !r.hasStalled(r.Conn().Now, rule.StallTimeout) || r.holder().GatherRoom() >= rule.Bytes {
+		return
+	}
+	r.current.state = messageDiscarded
+	r.Drop(r.current.d, overLimit(fmt.Sprintf("the message made no progress for %v, and other messages need its memory; %s",
+		time.Duration(rule.StallTimeout), r.stallRemedy())))
+}
+
+// freeKeptIfPaused has the outgoing links stop keeping a streamed message if its sender is paused for memory. The kept bytes count
+// against the sender, whose receivers would otherwise wait for ever.
+func (r *Receiver) freeKeptIfPaused() {
+	m := &r.current
+	if r.Held() || !r.holder().Tight() || r.Conn().Now-m.grewAt < int64(uploadCheck)/2 {
+		return
+	}
+	for _, d := range append([]*Delivery{m.d}, m.branches...) {
+		upload := d.Upload()
+		d.mu.Lock()
+		for _, c := range d.copies {
+			if c.closed {
+				continue
+			}
+			s := c.to
+			s.conn.PostFunc(r.Conn(), func() {
+				if awaited, ok := s.Awaited(); ok && awaited == upload {
+					s.current.limitKeptTo(0)
+				}
+			})
+		}
+		d.mu.Unlock()
+	}
+}

@@ -11,10 +11,12 @@ import (
 )
 
 // A router that shuts down can hand its jobs (messages at a work queue) over to a neighbouring interior router. It sends them
-// on the shared link of their priority, marked with keyHandover. The neighbour either accepts a job on arrival and becomes
-// its first router, or returns it at once. It needs no worker for that, and gives no credit for the address.
+// marked with keyHandover. The neighbour either accepts a job on arrival and becomes its first router, or returns it at once. It
+// needs no worker for that, and gives no credit for the address. It gathers a large job first (stream_whole.go), and returns the
+// job if it has no room for that.
 //
-// Edge and interior routers use the same mechanism. An interior router of 0.7 takes part only for its edge routers.
+// Edge and interior routers use the same mechanism. An interior router of 0.7 takes part only for its edge routers, and only for
+// small jobs.
 
 // A handover says which kind of job is handed over, in its low bits. The other bits number the offer, for a neighbour with
 // Peer.ChecksTenants. An older one takes the whole value for the kind.
@@ -33,6 +35,7 @@ const (
 // An heir is the part of a Hop that carries one offer of jobs.
 type heir struct {
 	checksTenant bool
+	takesLarge   bool
 	number       handover // without a kind
 	taken        atomic.Int32
 	outlet       *Outlet // set by NewHopOutlet
@@ -50,6 +53,7 @@ func (w *Way) NewHeir(number int, checkTenant bool) *Hop {
 	h.heir = &heir{checksTenant: checkTenant}
 	if w.peer.ChecksTenants {
 		h.heir.number = handover(number << handoverKindBits)
+		h.heir.takesLarge = true // the same release has introduced both
 	}
 	h.ways.Store(&[]*Way{w}) // no address waits for this hop, so the way need not know it
 	return h
@@ -61,6 +65,9 @@ func (h *Hop) Handover() (taken, ended int) {
 	ended = int(h.heir.outlet.Done() - uint32(amqp.FirstSerial))
 	return int(h.heir.taken.Load()), ended
 }
+
+// HandoverBytes returns how many bytes of the unanswered jobs have been written to a hop from NewHeir.
+func (h *Hop) HandoverBytes() int64 { return h.heir.outlet.kept.Load() }
 
 // heir returns the offer that the copy belongs to, or nil.
 func (c *Copy) heir() *heir {
@@ -139,6 +146,14 @@ func (j job) NeedsTenant() bool { return j.d.notes.handover.kind() == handoverTe
 // OfferNumber tells the offer that a handed-over job belongs to from the previous offer of its queue.
 func (j job) OfferNumber() uint8 { return uint8(j.d.notes.handover >> handoverKindBits) }
 
-// CanHandOver reports whether the job may be offered to a neighbour. No sender may be waiting for its outcome, and the
-// neighbour must get it whole.
-func (j job) CanHandOver() bool { return j.IsOwn() && j.d.Settled() && !j.d.Streamed() }
+// CanHandOver reports whether the job may be offered to a neighbour. No sender may be waiting for its outcome, and it
+// must be complete.
+func (j job) CanHandOver() bool {
+	d := j.d
+	return j.IsOwn() && d.Settled() && d.Complete() && !d.Aborted() && d.part == nil
+}
+
+// CanHandOverTo is CanHandOver for the neighbour behind heir, a hop from NewHeir.
+func (j job) CanHandOverTo(heir *Hop) bool {
+	return j.CanHandOver() && (heir.heir.takesLarge || !j.d.Streamed())
+}

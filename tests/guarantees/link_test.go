@@ -51,6 +51,7 @@ type link struct {
 	onBytes    func(delivery, []byte) // optional: replaces onDelivery for what is not in the ledger
 	incoming   *delivery
 	payload    []byte // of the incoming delivery
+	aborts     int    // deliveries that the router has aborted
 	// awaitsRouter is nil unless the link settles second. It has the deliveries that the router has not settled.
 	awaitsRouter map[amqp.DeliveryNumber]bool
 }
@@ -236,6 +237,9 @@ func (l *link) handleTransfer(t *frames.Transfer, payload []byte) {
 		return
 	}
 	l.incoming = nil
+	if t.Aborted {
+		l.aborts++
+	}
 	if !t.Aborted && l.onBytes != nil {
 		l.onBytes(*d, l.payload)
 	} else if !t.Aborted {

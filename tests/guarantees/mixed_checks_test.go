@@ -347,3 +347,21 @@ func (m *mixed) checkIdle() {
 		m.violation("counters", "%s", strings.Join(busy, "\n"))
 	}
 }
+
+// checkAborts checks that no receiver has had an abort if the routers could gather every message. They may still abort a message
+// when they skip a slow receiver, and they do not gather on link routes or at dynamic addresses.
+func (m *mixed) checkAborts() {
+	if m.wholeLimit() != allWhole || m.memoryLimit || m.squeezed || m.patience || slices.Contains(m.kinds, linkRouteKind) {
+		return
+	}
+	workers := slices.Clone(m.workers)
+	for _, c := range m.crews {
+		workers = append(workers, c.ledger.workers...)
+	}
+	m.coverage["receivers with wholeBytes"] += len(workers)
+	for _, w := range workers {
+		if w.aborts > 0 && !w.source.Dynamic {
+			m.violation("abort despite wholeBytes", "%s has had %d", w.name, w.aborts)
+		}
+	}
+}

@@ -128,6 +128,7 @@ type plan struct {
 	suspends bool // see suspendAddresses
 
 	largeFrames    bool // the routers take frames of 64 KiB, as sites do
+	wholeBytes     bool // all addresses have that setting; see checkAborts
 	firstPolls     bool // new workers poll without waiting
 	fedTopic       bool // an auto-link feeds a topic from a broker
 	closestJobs    bool // the work queues, other than the single active one, are closest instead of balanced
@@ -244,5 +245,18 @@ func (p *plan) options(id string) bubble.Options {
 	if p.hasBroker() {
 		addDepot(&o, id)
 	}
+	for i := range o.Addresses {
+		o.Addresses[i].WholeBytes = p.wholeLimit()
+	}
 	return o
 }
+
+// wholeLimit returns the value of wholeBytes. The lower one is below the size of some messages.
+func (p *plan) wholeLimit() int64 {
+	if !p.wholeBytes {
+		return 0
+	}
+	return pick(p.random("wholeBytes"), []int64{200 << 10, allWhole, allWhole})
+}
+
+const allWhole = 32 << 20

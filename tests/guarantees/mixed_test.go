@@ -98,6 +98,7 @@ func runMixed(t *testing.T, p plan) coverage {
 	m.checkSites()
 	m.checkProbes()
 	m.checkCrews()
+	m.checkAborts()
 	m.checkRefusals()
 	m.checkClients()
 	m.checkIdle()

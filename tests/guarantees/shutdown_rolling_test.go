@@ -131,7 +131,7 @@ func (o *rollout) addResidents() {
 		}
 	}
 	pace := oneOf(o.rng, 50*time.Millisecond, 700*time.Millisecond, time.Hour)
-	add(60, all, resident{address: queued, prefetch: oneOf(o.rng, 1, 10), jobTime: pace, outcome: messaging.Accepted})
+	add(60, all, resident{address: queued, prefetch: oneOf(o.rng, 1, 10, 1000), jobTime: pace, outcome: messaging.Accepted})
 	add(50, all, resident{address: dead, prefetch: 100, outcome: messaging.Accepted})
 	add(70, all, resident{address: entries, prefetch: 1, jobTime: 100 * time.Millisecond, outcome: messaging.Accepted})
 	add(70, o.interiors, resident{address: tenantQueue, prefetch: 1, jobTime: 100 * time.Millisecond, outcome: badInput})
@@ -168,6 +168,20 @@ func (o *rollout) submit(s *sender, n int) *sender {
 	return s
 }
 
+// leaveLargeJobs sometimes has a sender leave without waiting for the outcomes of a few large jobs.
+func (o *rollout) leaveLargeJobs(at site) {
+	if o.rng.IntN(4) > 0 {
+		return
+	}
+	first := len(o.messages)
+	s := o.readySender(at, queued)
+	s.size = 200 << 10
+	s.autoClose = true
+	s.send(2)
+	o.sleep(tick)
+	o.accepted = append(o.accepted, slices.DeleteFunc(slices.Clone(o.messages[first:]), func(m *message) bool { return m.sender != s })...)
+}
+
 func (o *rollout) restart(id string) {
 	at := o.at(id)
 	o.submit(o.sender(at, entries), 20).close()
@@ -176,6 +190,7 @@ func (o *rollout) restart(id string) {
 		link := o.dial("tenant", tenant, edgeTenants).begin(0, false, sessionWindow).attach(amqptest.Sending("tenant", 0, "q"))
 		o.submit(o.senderOn(link), 10).close()
 	}
+	o.leaveLargeJobs(at)
 	producer := o.submit(o.sender(site{router: at.router, rtt: 20 * time.Millisecond}, queued), oneOf(o.rng, 5, 60, 400))
 	checkGap := o.publishBeside(id)
 

@@ -176,6 +176,7 @@ type Conn struct {
 	byRemote    dense[Session]
 	byLocal     []*Session // nil where a channel is free
 	names       map[linkName]*Endpoint
+	unanswered  map[linkName]*Endpoint // see Detaching
 	links       int
 	channels    atomic.Int32 // in use
 	ending      int          // sessions that this end has ended, and the peer has not

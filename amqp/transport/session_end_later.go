@@ -3,11 +3,14 @@ package transport
 import (
 	"slices"
 	"time"
+
+	"sluice/amqp"
 )
 
 // Qpid Dispatch 1.19 answers the detach of a routed link only when its broker has answered. If the session ends in between,
 // Dispatch keeps a link without its session, and can crash when it has a message for that link. So a session with Dispatch
-// outlasts its detached links until it has the answers, also while the broker stalls.
+// outlasts its detached links until it has the answers, also while the broker stalls. Dispatch also closes its connection to
+// the broker if the link's name is used again in that time.
 
 // maxEndDelay is how long such a session waits for the answers. It frees the channel if a broker never answers.
 const maxEndDelay = 10 * time.Minute
@@ -52,3 +55,24 @@ func (s *Session) hasLinks() bool {
 
 // awaitsDetach reports whether the peer has yet to answer the detach of this end. The endpoint may be nil.
 func (e *Endpoint) awaitsDetach() bool { return e != nil && e.state == detachSent }
+
+// Detaching reports whether the peer is Dispatch, and has yet to answer the detach of a link with this name.
+func (c *Conn) Detaching(name string, role amqp.Role) bool {
+	return c.unanswered[linkName{name, role}] != nil
+}
+
+func (c *Conn) noteDetaching(e *Endpoint) {
+	if !c.quirks.Dispatch {
+		return
+	}
+	if c.unanswered == nil {
+		c.unanswered = make(map[linkName]*Endpoint)
+	}
+	c.unanswered[linkName{e.name, e.role}] = e
+}
+
+func (c *Conn) noteDetached(e *Endpoint) {
+	if k := (linkName{e.name, e.role}); c.unanswered[k] == e {
+		delete(c.unanswered, k)
+	}
+}

@@ -44,3 +44,30 @@ func TestDispatch_SessionOutlastsAnUnansweredDetach(t *testing.T) {
 		}))
 	}
 }
+
+// Qpid Dispatch closes its connection to the broker if a link has the name of one that it is still detaching.
+func TestDispatch_NameIsNotReusedBeforeTheAnswer(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{LinkRoutes: orders})
+		next, open := r.DialBroker(), Open("broker")
+		open.Properties = orPanic(encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("product"), Value: "qpid-dispatch-router"}}))
+		next.Handshake(open)
+		visit := func() *jmsLink {
+			p := r.Connect("app")
+			l := subscribeAt(p, next, Receiving("l", 0, "orders"))
+			p.Drop()
+			next.Want("", "detach")
+			return l
+		}
+		first, second := visit(), visit()
+		if first.asked.Name == second.asked.Name {
+			t.Errorf("both links have the name %q", first.asked.Name)
+		}
+		first.says(Detach(0, true))
+		first.end()
+		third := visit()
+		if third.asked.Name != first.asked.Name {
+			t.Errorf("after the answer, the name is %q, want %q", third.asked.Name, first.asked.Name)
+		}
+	})(t)
+}

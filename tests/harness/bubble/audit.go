@@ -34,7 +34,7 @@ var counters = map[string]struct{ idle, stopped, follow string }{
 	"buffers.Holder":   {idle: "overflow", stopped: "held reserved committed footprint"},
 
 	"transport.Endpoint": {follow: "session"},
-	"transport.Conn":     {idle: "overflow withholding", stopped: "links names refused requested", follow: "cfg.Holder"},
+	"transport.Conn":     {idle: "overflow withholding", stopped: "links names unanswered refused requested", follow: "cfg.Holder"},
 	"transport.Session": {
 		idle:    "backlogged incoming.backlog incoming.overflow",
 		stopped: "incoming.received.count outgoing.sent.count incoming.committed incoming.incomingLinks",

@@ -45,6 +45,8 @@ type Ledger struct {
 	seed   maphash.Seed
 	shards [ledgerShards]ledgerShard
 	topics Balance // reported as otherTopics
+
+	aborts, fallbacks atomic.Uint64 // see StreamCounts
 }
 
 // A ledgerShard holds the balances whose names hash to it.

@@ -45,5 +45,7 @@ var general = &View{
 		of(size, "waiting", "messageBytes").called("Messages waiting at addresses").rank(8),
 		of(size, "unsent", "outgoingBytes").called("Messages about to be sent").rank(8),
 		of(size, "buffers", "bufferBytes").called("Buffers").rank(8),
+		of(count, "aborted", "abortedDeliveries").called("Aborted deliveries").onlyWide(),
+		of(count, "streamed", "streamFallbacks").called("Streamed for lack of memory").onlyWide(),
 	},
 }

@@ -44,6 +44,10 @@ type knownLink struct {
 	unsettledLimit int64
 	jobTime        time.Duration // of its address, while its receiver has a message
 
+	afterAbort    bool  // its receiver has made no progress since an aborted delivery
+	abortSize     int64 // the bytes of that message that had arrived
+	abortTimesOut bool  // the later messages have timed out, so none of them gets old enough to be stuck
+
 	tally    links.Outstanding
 	next     time.Time // since when the oldest message of tally is the next one to be answered
 	moved    uint64    // a sum of what the peer has got and answered, which grows as long as it does anything
@@ -126,6 +130,7 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 	l, last := link.Status(), k.tally
 	k.in, k.address, k.other, k.unsent, k.tally = l.In, l.Key, l.Other, l.Unsent, tallies[k.link]
 	k.stream, k.unsettledLimit = l.Stream, l.UnsettledLimit
+	k.afterAbort, k.abortSize, k.abortTimesOut = l.StoppedAfterAbort(k.tally.Deliveries)
 	k.jobTime, k.rate = 0, link.Endpoint().SettleRate(clock.At(now))
 	if !k.in && k.tally.Oldest != 0 {
 		k.jobTime = jobTime(st.addressOf(k.key()))
@@ -183,7 +188,7 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 	default:
 		k.since = k.next
 	}
-	return k.waits == "" && k.stream.Cause == "" && k.tally.Deliveries == 0 &&
+	return k.waits == "" && k.stream.Cause == "" && k.tally.Deliveries == 0 && !k.abortTimesOut &&
 		l.Unsent == 0 && l.OutgoingBytes == 0 && l.MessageBytes == 0 && l.SessionBytes == 0
 }
 

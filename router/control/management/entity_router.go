@@ -67,6 +67,7 @@ func routerValues(c *config.Router, s *measure.Snapshot, changes []string) map[s
 		"metricsSeries": int64(c.MetricsSeries), "traceOneIn": int64(c.TraceOneIn), // long, however small
 		"incomingBytes": s.SessionBytes, "messageBytes": s.ContentBytes, "outgoingBytes": s.OutgoingBytes, "bufferBytes": s.ChunkBytes, "memoryShortage": orNil(s.Shortage),
 		"managed": texts(changes), "effectiveMemoryLimit": s.MemoryLimit, "processors": uint32(runtime.GOMAXPROCS(0)),
+		"abortedDeliveries": s.Aborted, "streamFallbacks": s.StreamFallbacks,
 	})
 	if s.MeshConfigVersion != 0 {
 		v["meshConfigVersion"] = strconv.FormatInt(s.MeshConfigVersion, 10)

@@ -260,7 +260,8 @@ func TestTranscriptOfLiveState(t *testing.T) {
 			connectionCount presettledDeliveries droppedPresettledDeliveries acceptedDeliveries rejectedDeliveries releasedDeliveries
 			modifiedDeliveries deliveriesStuck deliveriesDelayed1Sec deliveriesDelayed10Sec deliveriesIngress deliveriesEgress deliveriesTransit
 			deliveriesRedirectedToFallback deliveriesIngressRouteContainer deliveriesEgressRouteContainer linksBlocked uptimeSeconds incomingBytes
-			messageBytes outgoingBytes bufferBytes memoryShortage managed effectiveMemoryLimit meshConfigVersion sectionDigests`)...)
+			messageBytes outgoingBytes bufferBytes memoryShortage managed effectiveMemoryLimit meshConfigVersion sectionDigests
+			abortedDeliveries streamFallbacks`)...)
 
 		for _, step := range []string{"list", "stop", "switch", "resume", "other"} {
 			x.record("REATTACH, step="+step, []any{"b", "a", "b"})

@@ -11,6 +11,8 @@ var (
 	descMessages        = gauge("messages_total", "Messages and their copies, by how they ended. Each counts at one router only.", "outcome")
 	descUnderWay        = gauge("messages_under_way", "Messages and copies that have not ended. Each counts at one router only.")
 	descFailedAttempts  = gauge("failed_attempts_total", "Deliveries that local receivers rejected, released, modified or were lost with, even if redelivered.")
+	descAborted         = gauge("deliveries_aborted_total", "Deliveries to clients and brokers that the router began and then aborted, except on link routes.")
+	descStreamFallbacks = gauge("stream_fallbacks_total", "Messages that were forwarded incomplete despite wholeBytes, for lack of memory.")
 	descAddressMessages = gauge("address_messages_total", "Messages and their copies, by how they ended. Each counts at one router only.", "address", "outcome")
 )
 
@@ -21,6 +23,8 @@ func (c *collection) balances(s *measure.Snapshot, f *folder, now time.Time) {
 	}
 	c.gauge(descUnderWay, float64(s.Balance.UnderWay()))
 	c.count(descFailedAttempts, s.Balance.FailedAttempts)
+	c.count(descAborted, s.Aborted)
+	c.count(descStreamFallbacks, s.StreamFallbacks)
 
 	rows := make([]Row, 0, len(s.Balances))
 	for name, b := range s.Balances {

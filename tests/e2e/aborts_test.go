@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	peer "sluice/amqp/amqptest"
@@ -23,12 +22,12 @@ func withAddressQ(t *testing.T, memoryLimit int64, attributes string) bubble.Opt
 	}}
 }
 
-// upload sends the first frames of a message, which contain these bytes.
-func upload(out *peer.Peer, first *frames.Transfer, payload []byte) {
+// uploadTo sends all but the last frame of a message, while in reads.
+func uploadTo(in, out *peer.Peer, first *frames.Transfer, payload []byte) {
 	for part := range slices.Chunk(payload, 16_000) {
 		out.Write(peer.With(peer.More(first), part))
 		first = peer.Next(0)
-		synctest.Wait()
+		in.WantAnything()
 	}
 }
 
@@ -37,12 +36,7 @@ func breakUpload(from *bubble.Router, in *peer.Peer, size int, transfer func(han
 	wait(1)
 	out := from.Sender("out", "q")
 	wait(1)
-	next := transfer(0, 0)
-	for part := range slices.Chunk(peer.Message(make([]byte, 2*size))[:size], 16_000) {
-		upload(out, next, part)
-		next = peer.Next(0)
-		in.WantAnything()
-	}
+	uploadTo(in, out, transfer(0, 0), peer.Message(make([]byte, 2*size))[:size])
 	out.Write(peer.Abort(0))
 	wait(1)
 	for id := range uint32(3) {

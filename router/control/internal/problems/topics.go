@@ -149,8 +149,8 @@ func subscriptionLosses(s *Snapshot) []finding {
 func givenUpJobs(s *Snapshot) []finding {
 	return s.losses(true, func(l Loss, p *measure.Problem) {
 		p.Text = fmt.Sprintf("work queue %q has given up %s at router %s; the last one %s", Short(p.Name), Count(l.Count, "job"), s.ID, l.Cause)
-		p.Advice = "Check its workers. On the address, retrySeconds sets how long a failing job is tried, and " +
-			"deadLetterAddress where it goes then. This clears ten minutes after the last one. See the counts"
+		p.Advice = "Check its workers. On the address, " + measure.JobRemedy(l.Cause) +
+			". This clears ten minutes after the last one. See the counts"
 		p.Command = s.here(seeTraffic)
 	})
 }

@@ -127,7 +127,7 @@ func TestAbort_AcrossTheMesh(t *testing.T) {
 		if from != to {
 			wantStreamCounts(n.T, from, 0, 0)
 		}
-		in.Write(peer.Flow(0, 1, 3))
+		in.Write(peer.Flow(0, 1, 10))
 		wait(1)
 		in.Write(peer.Accept(1), peer.Accept(2), peer.Accept(3))
 		wait(10)

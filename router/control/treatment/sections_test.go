@@ -1,8 +1,8 @@
 package treatment
 
 import (
-	"math"
 	"maps"
+	"math"
 	"testing"
 	"time"
 

@@ -13,7 +13,8 @@ import (
 // writes them in place of the aborting transfer.
 //
 // Those bytes must not stay in the sender's memory quota. They are copied into the receiver's quota if they are few. Otherwise they
-// can be kept only if the message was gathered, and so counts in the budget for gathered messages (buffers/gather.go).
+// can be kept only if the message was gathered, so that all but its last chunk count in the budget for gathered messages
+// (buffers/gather.go).
 //
 // Everything here runs under the lock of the outgoing link's connection.
 
@@ -26,11 +27,19 @@ type remainder struct {
 	parts []buffers.Slice // each with a reference
 }
 
+// A sharedWorker is a Destination that may be one of the receivers of a shared subscription.
+type sharedWorker interface{ IsShared() bool }
+
 // keepRemainder takes the unwritten bytes of c, the copy that the link is writing, and reports whether it has done so. The caller
 // ends c. Routers and brokers get an abort instead, which they understand.
 func (s *Sender) keepRemainder(c *Copy) bool {
 	d := c.d
 	if s.peer.Router || s.journal != nil || d.posting != nil {
+		return false
+	}
+	// The publisher's router does not learn that a shared subscription is being skipped, and a streamed message leaves no queue
+	// there by which it could tell. So it would hold the publisher until the remainder has been written.
+	if w, ok := c.outlet.to.(sharedWorker); ok && w.IsShared() && d.cutThrough && d.FromInterior() {
 		return false
 	}
 	refused := c.state == copyCut || s.most != 0 && d.untappedSize() > s.most

@@ -28,6 +28,14 @@ func countFallback(conn *transport.Conn) {
 	}
 }
 
+// fallbacksOf returns the count of countFallback.
+func fallbacksOf(conn *transport.Conn) uint64 {
+	if l := LedgerOf(conn); l != nil {
+		return l.fallbacks.Load()
+	}
+	return 0
+}
+
 // noteAbort records that the link has aborted a message of which size bytes had arrived. It skips links to other routers and to
 // the router's own services. It is called under the lock of the link's connection.
 func (s *Sender) noteAbort(size int64) {

@@ -34,15 +34,24 @@ func (r *Receiver) checkUpload() {
 	r.watchUpload()
 }
 
-// rejectIfSilent rejects a gathered message that has made no progress for its stall timeout, if the remaining memory would not
-// hold another message of the permitted size.
+// rejectIfSilent rejects a gathered message that has made no progress for its stall timeout, if its memory is needed.
 func (r *Receiver) rejectIfSilent(rule GatherRule) {
-	if rule.StallTimeout == 0 || !r.hasStalled(r.Conn().Now, rule.StallTimeout) || r.holder().GatherRoom() >= rule.Bytes {
+	if rule.StallTimeout == 0 || !r.hasStalled(r.Conn().Now, rule.StallTimeout) || !r.crowdsOthersOut(rule) {
 		return
 	}
 	r.current.state = messageDiscarded
-	r.Drop(r.current.d, overLimit(fmt.Sprintf("the message made no progress for %v, and other messages need its memory; %s",
+	r.Drop(r.current.d, overLimit(fmt.Sprintf("the message made no progress for %v, while memory for large messages was short; %s",
 		time.Duration(rule.StallTimeout), r.stallRemedy())))
+}
+
+// crowdsOthersOut reports whether the gathered message keeps memory from other messages. There is no room for another message of
+// the permitted size, and either this one is a large part of the cause, or some message has had to be streamed since it last grew.
+func (r *Receiver) crowdsOthersOut(rule GatherRule) bool {
+	room := r.holder().GatherRoom()
+	if room >= rule.Bytes {
+		return false
+	}
+	return r.current.size > room/4 || fallbacksOf(r.Conn()) != r.tuning.gathering.whole.fallbacks
 }
 
 // freeKeptIfPaused has the outgoing links stop keeping a streamed message if its sender is paused for memory. The kept bytes count

@@ -244,6 +244,26 @@ func TestWhole_SilentMessageGivesItsMemoryUp(t *testing.T) {
 	}
 }
 
+// The budget is below wholeBytes, but a small message is in nobody's way until another one has had to be streamed.
+func TestWhole_SmallSilentMessageStaysUntilMemoryIsNeeded(t *testing.T) {
+	for _, needed := range []bool{false, true} {
+		executeWithoutLedger(t, wholeLine("A", 32<<20, 128<<20), func(r *run) {
+			r.worker(r.near, tasks, 1, 0)
+			s := r.upload(r.near, tasks, 300<<10, 200<<10)
+			if needed {
+				r.upload(r.near, tasks, 30<<20, 29<<20).finishUpload()
+			}
+			r.sleep(25 * time.Second)
+			s.finishUpload()
+			r.sleep(time.Second)
+			job := r.messages[0]
+			if !job.hasOutcome || strings.Contains(string(job.outcomeRaw), "made no progress") != needed {
+				r.Errorf("memory needed: %t; the outcome is %q", needed, job.outcomeRaw)
+			}
+		})
+	}
+}
+
 // More uploads than the memory holds finish within it, with and without the setting.
 func TestWhole_ManyUploadsUnderASmallLimit(t *testing.T) {
 	const uploads, limit = 12, 24 << 20

@@ -13,8 +13,8 @@ import (
 )
 
 // This file decides when each connection ends in the phase "drain". A client stays while it has messages in flight, or may still
-// get some. An edge router moves to its standby uplink only when its connection ends, so its subscriptions stay announced until
-// then.
+// get some. A subscriber moves to another router only when its connection ends, and so does an edge router. Their subscriptions
+// therefore stay announced for as long as the connection stays for some other reason.
 
 // lastDelivery holds the number of messages that a connection has been sent, and the time when that number last changed.
 type lastDelivery struct {
@@ -41,7 +41,8 @@ func (s *shutdown) survey() *survey {
 			continue
 		}
 		a := s.look(c)
-		if a.sent > 0 || a.got > 0 {
+		onlySubscribes := !a.working && !a.sends && slices.ContainsFunc(a.sources, s.isAnnounced)
+		if a.sent > 0 || a.got > 0 && !onlySubscribes {
 			s.busyAt[c.ID] = time.Now()
 		}
 		if a.delivered != s.fed[c.ID].count {
@@ -89,7 +90,7 @@ func (s *shutdown) partFinished() (done bool) {
 		if c.Connector != nil {
 			busy[c.Connector] = true
 		}
-		if c.Role == config.RoleEdge {
+		if s.keepsSubscriptions(c, v) {
 			for _, key := range c.sources {
 				subscribed[key] = !v.backlog[key] // a subscriber that is behind would keep the connection for ever
 			}
@@ -112,11 +113,10 @@ func (s *shutdown) partFinished() (done bool) {
 }
 
 func (s *shutdown) isFinished(c *activity, v *survey) bool {
-	isUplink := c.Role == config.RoleEdge && !c.In
 	switch {
 	case c.Role == config.RoleNormal && time.Since(s.busyAt[c.ID]) < settling:
 		return false // some libraries discard an outcome that arrives together with the end of the connection
-	case isUplink && (v.electing || v.hasJobs || v.sending):
+	case c.isUplink() && (v.electing || v.hasJobs || v.sending || len(s.announced) > 0):
 		return false // its end would make a standby worker active, and jobs may need even a standby uplink
 	case c.onward && v.routing:
 		return false // clients go before their brokers: libraries recover from a lost connection, but not from a detached link
@@ -125,9 +125,24 @@ func (s *shutdown) isFinished(c *activity, v *survey) bool {
 	case !c.receives():
 		return true
 	}
-	awaitsQueued := slices.ContainsFunc(c.sources, func(key string) bool { return v.backlog[key] || s.jobs.needsReader(key) })
-	return time.Since(s.times.began) >= settling && !v.pending.reaches(c) && !awaitsQueued
+	return !s.expectsMessages(c, v)
 }
+
+// expectsMessages reports whether the receivers of c may still get messages that are at this router, or on their way to it.
+func (s *shutdown) expectsMessages(c *activity, v *survey) bool {
+	awaitsQueued := slices.ContainsFunc(c.sources, func(key string) bool { return v.backlog[key] || s.jobs.needsReader(key) })
+	return time.Since(s.times.began) < settling || v.pending.reaches(c) || awaitsQueued
+}
+
+// keepsSubscriptions reports whether an unfinished connection would stay even without the messages of its subscriptions.
+func (s *shutdown) keepsSubscriptions(c *activity, v *survey) bool {
+	if c.Role == config.RoleEdge {
+		return c.In
+	}
+	return c.working || c.sending || c.sent > 0 || s.expectsMessages(c, v)
+}
+
+func (s *shutdown) isAnnounced(key string) bool { return s.announced[key] != nil }
 
 // hideSubscriptions hides the announced subscriptions, except for those whose keys are in keep.
 func (s *shutdown) hideSubscriptions(keep map[string]bool) {

@@ -214,7 +214,12 @@ func (o *rollout) restart(id string) {
 			o.attachResident(r)
 		}
 	}
-	o.submit(o.sender(o.at(id), entries), 3).close()
+	// In a ring, the routes of a new router change as its neighbours connect, and a route change may reorder messages in flight.
+	later := 3
+	if o.path.ring {
+		later = 1
+	}
+	o.submit(o.sender(o.at(id), entries), later).close()
 	o.sleep(oneOf(o.rng, 0, 0, 8*time.Second))
 }
 

@@ -89,6 +89,31 @@ func TestShutdown_DeliversBacklogOfDepartedSender(t *testing.T) {
 	}
 }
 
+// A receiver leaves while the last messages are on their way to it, so its router returns them.
+func TestShutdown_DeliversReturnedMessages(t *testing.T) {
+	for _, leavesAfter := range []time.Duration{5, 15, 25, 35} {
+		t.Run(fmt.Sprint(int(leavesAfter)), func(t *testing.T) {
+			c := loggedLine("A-B-C")
+			c.rtt = 40 * time.Millisecond
+			executeWithoutLedger(t, c, func(r *run) {
+				first := r.worker(site{router: r.far.router}, jobs, 0, 0)
+				second := r.worker(site{router: r.routers[1]}, jobs, 0, 0)
+				r.sleep(propagation)
+				r.sendAndLeave(jobs, jobs, 10)
+				r.unlocked(r.near.router.Stop)
+				r.sleep(2 * time.Second)
+				first.grant(10, false)
+				r.sleep(leavesAfter * time.Millisecond)
+				first.close()
+				r.sleep(300 * time.Millisecond)
+				second.grant(10, false)
+				r.awaitReceived(timeout, 10-len(first.received), second)
+				r.unlocked(r.near.router.Ended)
+			})
+		})
+	}
+}
+
 // The worker needs much longer than the edge router may take.
 func TestShutdown_EdgeRouterPassesItsJobsOn(t *testing.T) {
 	for _, address := range []string{tasks, serial} {

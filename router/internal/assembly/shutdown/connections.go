@@ -16,6 +16,9 @@ import (
 // get some. A subscriber moves to another router only when its connection ends, and so does an edge router. Their subscriptions
 // therefore stay announced for as long as the connection stays for some other reason.
 
+// returnTime is the time allowed for another router to return a message that its receivers have no credit for.
+const returnTime = 500 * time.Millisecond
+
 // lastDelivery holds the number of messages that a connection has been sent, and the time when that number last changed.
 type lastDelivery struct {
 	count uint64
@@ -109,7 +112,11 @@ func (s *shutdown) partFinished() (done bool) {
 	case !v.inMesh:
 		return !v.hasJobs || s.Isolate == nil // otherwise a neighbour may still connect
 	}
-	return !v.hasJobs && len(s.State.Undelivered()) == 0
+	if len(s.State.Undelivered()) > 0 {
+		s.undeliveredAt = time.Now()
+	}
+	// Another router may still return the last messages, and its credit for them could not arrive after the withdrawal.
+	return !v.hasJobs && time.Since(s.undeliveredAt) >= returnTime
 }
 
 func (s *shutdown) isFinished(c *activity, v *survey) bool {

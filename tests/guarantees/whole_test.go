@@ -266,19 +266,19 @@ func TestWhole_SmallSilentMessageStaysUntilMemoryIsNeeded(t *testing.T) {
 
 // More uploads than the memory holds finish within it, with and without the setting.
 func TestWhole_ManyUploadsUnderASmallLimit(t *testing.T) {
-	const uploads, limit = 12, 24 << 20
+	const uploads, limit = 30, 16 << 20
 	for _, line := range []string{"A", "E1-A-E2"} {
 		for _, wholeBytes := range []int64{0, 32 << 20} {
 			t.Run(fmt.Sprint(line, "/", wholeBytes), func(t *testing.T) {
 				c := wholeLine(line, wholeBytes, limit)
-				c.size = size{bytes: 3 << 20}
+				c.size = size{bytes: 2 << 20}
 				executeWithoutLedger(t, c, func(r *run) {
 					w := r.worker(r.far, tasks, 1, 0)
 					r.sleep(propagation)
 					for range uploads {
 						r.sender(r.near, tasks).send(1)
 					}
-					r.await(15*time.Second, "the jobs", func() bool {
+					r.await(9*time.Second, "the jobs", func() bool { // the upload timer alone would need 15 s
 						if r.near.router.Memory().Free() < 0 {
 							r.Fatal("the memory limit is exceeded")
 						}
@@ -304,6 +304,9 @@ func TestUpload_QuotaShrinksWhileNoBytesMove(t *testing.T) {
 		r.sleep(tick)
 		if len(w.received) > 0 {
 			r.Fatal("the sender was not paused")
+		}
+		for range 4000 { // the guaranteed share is divided among all connections
+			defer memory.NewHolder(buffers.Unlimited, nil).Close()
 		}
 		others := memory.NewHolder(buffers.Unlimited, nil)
 		defer others.Close()

@@ -14,7 +14,7 @@ import (
 
 // This file decides when each connection ends in the phase "drain". A client stays while it has messages in flight, or may still
 // get some. A subscriber moves to another router only when its connection ends, and so does an edge router. Their subscriptions
-// therefore stay announced for as long as the connection stays for some other reason.
+// therefore stay announced while the connection stays for some other reason (keepsSubscriptions).
 
 // returnTime is the time allowed for another router to return a message that its receivers have no credit for.
 const returnTime = 500 * time.Millisecond
@@ -141,12 +141,15 @@ func (s *shutdown) expectsMessages(c *activity, v *survey) bool {
 	return time.Since(s.times.began) < settling || v.pending.reaches(c) || awaitsQueued
 }
 
-// keepsSubscriptions reports whether an unfinished connection would stay even without the messages of its subscriptions.
+// keepsSubscriptions reports whether the subscriptions of an unfinished connection stay announced. Their messages must not be the
+// reason why a client stays. So a client that also sends keeps none, since it may answer each message, and a client that waits
+// for other senders keeps them only until those have been stopped.
 func (s *shutdown) keepsSubscriptions(c *activity, v *survey) bool {
 	if c.Role == config.RoleEdge {
 		return c.In
 	}
-	return c.working || c.sending || c.sent > 0 || s.expectsMessages(c, v)
+	awaitsSenders := time.Since(s.times.began) < grace+2*settling && s.expectsMessages(c, v)
+	return !c.sends && (c.working || awaitsSenders)
 }
 
 func (s *shutdown) isAnnounced(key string) bool { return s.announced[key] != nil }

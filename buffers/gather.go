@@ -5,8 +5,9 @@ import "sync/atomic"
 // A gathered message is one that cannot leave the router before its end has arrived. If its chunks counted in the share of its
 // sender, the sender would be paused and wait for itself. They count in a separate budget instead, until they are released.
 //
-// That budget is half of the limit, less what the process needs for itself, because the shares have to divide the other half. It
-// never includes the spare memory. One holder can take two thirds of the budget, and one group of holders four fifths.
+// The budget is half of the pool's limit, less the memory that the process uses outside the pool. The other half is left for the
+// holders' shares, and the budget never includes the spare memory. One holder can take two thirds of the budget, and one group of
+// holders four fifths.
 
 const (
 	// A holder, or a group, may have this many times the budget that remains.
@@ -77,9 +78,9 @@ func (h *Holder) countGathered(n int64) {
 	h.add(-n)
 }
 
-// Gather moves the chunks of a message that nobody reads yet into the budget for gathered messages. The caller has checked
-// Holder.GatherRoom. The first call passes 0 for done, and each further call the previous result. All calls for the messages of one
-// holder must be made under one lock.
+// Gather moves the chunks of an incomplete message into the budget for gathered messages. No outgoing link may be reading the
+// message yet, and the caller must have checked Holder.GatherRoom. The first call passes 0 for done, and each further call the
+// previous result. All calls for the messages of one holder must be made under one lock.
 func (c *Content) Gather(done int) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

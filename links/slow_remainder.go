@@ -12,7 +12,7 @@ import (
 // survive an abort. The Copy ends as it would for an abort, which frees the sender. The link keeps only the unwritten bytes, and
 // writes them in place of the aborting transfer.
 //
-// Those bytes must not stay in the sender's memory quota. They are copied into the receiver's quota if they are few. Otherwise they
+// This remainder must not stay in the sender's memory quota. A small remainder is copied into the receiver's quota. A large one
 // can be kept only if the message was gathered, so that all but its last chunk count in the budget for gathered messages
 // (buffers/gather.go).
 //

@@ -141,9 +141,9 @@ func (s *shutdown) expectsMessages(c *activity, v *survey) bool {
 	return time.Since(s.times.began) < settling || v.pending.reaches(c) || awaitsQueued
 }
 
-// keepsSubscriptions reports whether the subscriptions of an unfinished connection stay announced. Their messages must not be the
-// reason why a client stays. So a client that also sends keeps none, since it may answer each message, and a client that waits
-// for other senders keeps them only until those have been stopped.
+// keepsSubscriptions reports whether the subscriptions of an unfinished connection stay announced. A subscription's messages
+// must not keep a client connected. So a client that also sends keeps no subscription, since it may answer each message. A client
+// that waits for messages from other senders keeps its subscriptions only until the router has cut those senders off.
 func (s *shutdown) keepsSubscriptions(c *activity, v *survey) bool {
 	if c.Role == config.RoleEdge {
 		return c.In

@@ -46,7 +46,8 @@ func (h *Holder) Earn(now int64) {
 
 // earned is how many bytes the holder may have beyond its share.
 func (h *Holder) earned() int64 {
-	p, period := h.pool.orProcess(), h.earnedIn.Load()
+	p := h.pool.orProcess()
+	period := h.earnedIn.Load()
 	if period == 0 || period < p.earners.period.Load()-1 || p.Exhausted() {
 		return 0
 	}

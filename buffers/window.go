@@ -63,7 +63,8 @@ func (w *Window) pass(now, rtt, n int64, b WindowBounds) {
 		w.resize(now, 0, b)
 		return
 	}
-	size, renew := w.Size(now, 0), now-w.since >= rtt || now >= w.expires
+	size := w.Size(now, 0)
+	renew := now-w.since >= rtt || now >= w.expires
 	if renew {
 		trips := (now - w.since) / rtt
 		if trips == 1 {
@@ -72,16 +73,19 @@ func (w *Window) pass(now, rtt, n int64, b WindowBounds) {
 		for i := int64(1); i < trips && size > max(b.Min, 8); i++ {
 			size -= size / 8
 		}
-		w.since, w.passed, w.expires = now, 0, now+idleTime+idleTrips*rtt
+		w.since = now
+		w.passed = 0
+		w.expires = now + idleTime + idleTrips*rtt
 	}
 	// Growth comes in steps, so that the pool's lock is rarely taken.
-	step, before := max(size, b.Min)/32+1, w.passed
+	step := max(size, b.Min)/32 + 1
+	before := w.passed
 	w.passed += n
 	want := max(size, b.earned(w.passed))
 	if b.Max != 0 {
 		want = min(want, b.Max)
 	}
-	if renew || want > max(size, b.Min) && before/step != w.passed/step {
+	if renew || (want > max(size, b.Min) && before/step != w.passed/step) {
 		w.resize(now, want, b)
 	}
 }
@@ -104,7 +108,8 @@ func (w *Window) resize(now, size int64, b WindowBounds) {
 	if w.loan != nil && (size > free || w.size != 0 || w.loan.refused) {
 		size = min(size, free+w.loan.pool.windows.lend(w.loan, max(size-free, 0), now, w.expires))
 	}
-	if w.size = size; size <= b.Min {
+	w.size = size
+	if size <= b.Min {
 		w.size = 0
 	}
 }

@@ -75,7 +75,8 @@ func (p *windowPool) lend(l *loan, want, now, expires int64) int64 {
 	if l.pool.Short() {
 		n = 0
 	}
-	l.expires, l.refused = expires, n < want
+	l.expires = expires
+	l.refused = n < want
 	p.set(l, n, max(l.held, min(l.claimed, n)))
 	return n
 }
@@ -98,10 +99,13 @@ func (p *windowPool) repay(l *loan) {
 
 func (p *windowPool) set(l *loan, lent, held int64) {
 	more := max(lent, held) - l.charge()
-	if p.used += more; l.irrevocable {
+	p.used += more
+	if l.irrevocable {
 		p.irrevocable += more
 	}
-	if l.lent, l.held = lent, held; lent > 0 {
+	l.lent = lent
+	l.held = held
+	if lent > 0 {
 		if p.loans == nil {
 			p.loans = make(map[*loan]struct{})
 		}

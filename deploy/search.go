@@ -52,7 +52,8 @@ var (
 
 var sections = sync.OnceValue(func() (all []*section) {
 	for _, c := range Chapters() {
-		s, code := new(section), false
+		s := new(section)
+		code := false
 		for line := range strings.SplitSeq(c.Text, "\n") {
 			switch {
 			case strings.HasPrefix(line, "```"):
@@ -99,7 +100,7 @@ type term []string
 
 func newTerm(word string) term {
 	for _, suffix := range []string{"ing", "ed", "ies", "es", "s"} {
-		if stem, ok := strings.CutSuffix(word, suffix); ok && (len(stem) > 3 || len(stem) == 3 && suffix == "s") {
+		if stem, ok := strings.CutSuffix(word, suffix); ok && (len(stem) > 3 || (len(stem) == 3 && suffix == "s")) {
 			word = stem
 			break
 		}
@@ -145,14 +146,17 @@ var sentenceEnds = strings.NewReplacer("\n\n", "\n", "\n|", "\n", "\n- ", "\n", 
 
 // excerpt returns the sentence, table row or line of code that matches the most terms. In a tie, it returns the first.
 func (s *section) excerpt(terms []term) string {
-	best, most := "", -1.0
+	best := ""
+	most := -1.0
 	for sentence := range strings.Lines(sentenceEnds.Replace(s.text())) {
-		n, words := 0.0, normalize(sentence)
+		n := 0.0
+		words := normalize(sentence)
 		for _, t := range terms {
 			n += min(t.count(words), 1)
 		}
 		if n > most && strings.TrimSpace(words) != "" {
-			best, most = strings.Trim(sentence, "|- \n"), n
+			best = strings.Trim(sentence, "|- \n")
+			most = n
 		}
 	}
 	words := strings.Fields(best)
@@ -201,7 +205,8 @@ func rank(score func(*section) float64) (found []*section) {
 	scores := map[*section]float64{}
 	for _, s := range sections() {
 		if n := score(s); n > 0 {
-			found, scores[s] = append(found, s), n
+			found = append(found, s)
+			scores[s] = n
 		}
 	}
 	slices.SortStableFunc(found, func(a, b *section) int { return cmp.Compare(scores[b], scores[a]) })

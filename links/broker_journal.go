@@ -85,7 +85,7 @@ const (
 // maxJournalBytes while the connection is short of memory.
 func (j *journal) full() bool {
 	return j.bytes >= maxJournalBytes+int(j.growth) || len(j.records) >= maxRecords+int(j.growth/deliveryBytes) ||
-		j.bytes >= maxJournalBytes/16 && j.s.conn.Config().Holder.Tight()
+		(j.bytes >= maxJournalBytes/16 && j.s.conn.Config().Holder.Tight())
 }
 
 // inFlight returns the number of recorded messages that have been sent on the current link.
@@ -222,7 +222,8 @@ func (j *journal) resending(r *record) bool { return len(j.resend) > 0 && j.rese
 // resendFrame writes the next frame of r, and returns the size of its payload plus one. It returns 0 if the message cannot
 // begin yet, because there is no credit or admit refuses it.
 func (j *journal) resendFrame(o *transport.Output, r *record) int {
-	s, c := j.s, r.c
+	s := j.s
+	c := r.c
 	t := &o.Scratch
 	*t = frames.Transfer{Handle: uint32(s.ep.Handle()), HasSettled: true, More: true}
 	if r.resent == 0 {
@@ -235,9 +236,11 @@ func (j *journal) resendFrame(o *transport.Output, r *record) int {
 		c.id = s.Session().NextDelivery(c)
 		s.credit.DeliveryCount++
 		s.carried++
-		t.HasDeliveryID, t.DeliveryID = true, c.id
+		t.HasDeliveryID = true
+		t.DeliveryID = c.id
 		t.HasDeliveryTag, t.DeliveryTag = true, s.tags.next(1)
-		t.HasMessageFormat, t.MessageFormat = true, c.d.format
+		t.HasMessageFormat = true
+		t.MessageFormat = c.d.format
 	}
 	var rest []byte
 	if r.resent < r.size {
@@ -246,7 +249,8 @@ func (j *journal) resendFrame(o *transport.Output, r *record) int {
 	n := min(len(rest), s.Session().Room(t), mostInTurn)
 	t.More = r.resent+n < r.size || c == s.current
 	s.Session().Send(o, s.ep, t, rest[:n])
-	if r.resent += n; r.resent == r.size {
+	r.resent += n
+	if r.resent == r.size {
 		j.resend[0] = nil
 		j.resend = j.resend[1:]
 		s.grant() // a flow between the frames has counted the message twice, in s.carried and in j.resend
@@ -261,7 +265,8 @@ func (j *journal) record(c *Copy, t *frames.Transfer, prefix, payload []byte) {
 	if t.HasDeliveryID && !t.Settled && !j.full() {
 		j.serial++
 		r = &record{traits: j.next, c: c, serial: j.serial, begunAt: j.s.conn.Now}
-		if j.records[c] = r; j.nextSolo {
+		j.records[c] = r
+		if j.nextSolo {
 			j.solo = r
 		}
 	}
@@ -272,7 +277,8 @@ func (j *journal) record(c *Copy, t *frames.Transfer, prefix, payload []byte) {
 		j.progressAt = clock.Now()
 	}
 	n := len(prefix) + len(payload)
-	if r.size += n; !r.truncated {
+	r.size += n
+	if !r.truncated {
 		r.append(prefix)
 		r.append(payload)
 		j.charge(n)
@@ -296,7 +302,8 @@ func (r *record) append(b []byte) {
 func (j *journal) truncate(r *record) {
 	if !r.truncated {
 		j.charge(-r.size)
-		r.blocks, r.truncated = nil, true
+		r.blocks = nil
+		r.truncated = true
 	}
 }
 
@@ -312,13 +319,14 @@ func (j *journal) charge(n int) {
 // released counts as taken by the broker.
 func (j *journal) disposed(c *Copy, p *transport.Disposition) {
 	r := j.records[c]
-	if r == nil || !p.Settled && (!p.State.IsTerminal() || j.resending(r)) {
+	if r == nil || (!p.Settled && (!p.State.IsTerminal() || j.resending(r))) {
 		return
 	}
 	j.failures, j.rejected, j.progressAt = 0, nil, clock.Now()
 	j.forget(c)
 	if p.State.Kind == messaging.StateRejected || p.State.Kind == messaging.StateReleased {
-		j.rejected, j.rejectedAt = &r.traits, j.progressAt
+		j.rejected = &r.traits
+		j.rejectedAt = j.progressAt
 	} else {
 		j.noteTaken(r.traits)
 		j.tuneWindow(r)
@@ -338,7 +346,8 @@ func (j *journal) tuneWindow(r *record) {
 
 // forget drops the record of c, if there is one, and wakes the link if it was waiting for outcomes.
 func (j *journal) forget(c *Copy) {
-	r, s := j.records[c], j.s
+	r := j.records[c]
+	s := j.s
 	if r == nil {
 		return
 	}
@@ -346,7 +355,8 @@ func (j *journal) forget(c *Copy) {
 	j.truncate(r)
 	if j.resending(r) {
 		j.resend = j.resend[1:]
-		s.aborts, j.blocked = c != s.current, true
+		s.aborts = c != s.current
+		j.blocked = true
 	}
 	if j.solo == r {
 		j.solo = nil

@@ -120,7 +120,8 @@ func (j *journal) survives() bool {
 	why := s.watch.cause
 	j.withdraw()
 	retired := why.Err == errAbortIgnored
-	event, reachable := journalEnded, (why.Remote || retired) && !s.conn.Ended() && !s.conn.Closing()
+	event := journalEnded
+	reachable := (why.Remote || retired) && !s.conn.Ended() && !s.conn.Closing()
 	switch solo := j.solo; {
 	case !reachable || !mayBeRefusal(why.Err):
 		j.failAll() // it is unknown whether the broker has the messages, so their senders decide about resending
@@ -136,7 +137,8 @@ func (j *journal) survives() bool {
 		event = journalRefused
 	}
 	for c, r := range j.records {
-		if r.resent = 0; r.truncated {
+		r.resent = 0
+		if r.truncated {
 			j.fail(c, nil)
 		}
 	}
@@ -147,8 +149,11 @@ func (j *journal) survives() bool {
 		j.failures = 0
 	}
 	j.failures++
-	j.since, j.solo, j.rejected = now, nil, nil
-	if j.step(event); j.state == journalOff || !reachable || j.failures > maxReattaches || !j.reattach(why) {
+	j.since = now
+	j.solo = nil
+	j.rejected = nil
+	j.step(event)
+	if j.state == journalOff || !reachable || j.failures > maxReattaches || !j.reattach(why) {
 		j.close()
 		return false
 	}
@@ -165,7 +170,9 @@ func (j *journal) survives() bool {
 // a record fail. A current message whose first frame has not been written returns to the queue.
 func (j *journal) withdraw() {
 	s := j.s
-	j.resend, j.blocked, s.aborts = nil, false, false
+	j.resend = nil
+	j.blocked = false
+	s.aborts = false
 	s.Session().SentOn(s, func(_ amqp.DeliveryNumber, _ int, u transport.Unsettled) bool {
 		if c := u.(*Copy); j.records[c] == nil {
 			j.fail(c, nil)

@@ -146,7 +146,8 @@ func (x *suspects) noteRefused(t traits, err *amqp.Error) {
 	for _, key := range []traits{{from: t.from}, {shape: t.shape}} {
 		if key.from != nil || !x.proven(key.shape) {
 			s := cmp.Or(x.refused[key], new(suspicion))
-			s.err, s.refusals = err, s.refusals+1
+			s.err = err
+			s.refusals = s.refusals + 1
 			x.refused[key] = s
 		}
 	}
@@ -236,5 +237,7 @@ func (j *journal) requeue() {
 		items[i], d.by.deferred = item{c: d.c}, 0
 	}
 	j.s.unpop(items...)
-	j.deferred, j.deferredBytes, j.trialSince = nil, 0, 0
+	j.deferred = nil
+	j.deferredBytes = 0
+	j.trialSince = 0
 }

@@ -65,7 +65,8 @@ type pausedDelay struct{ delay, until int64 }
 // pause was too short, or if a longer delay is still valid.
 func (p *pausedDelay) add(now, delay, pause int64) {
 	if pause*pauseShare >= delay && delay > p.at(now) {
-		p.delay, p.until = delay, now+quietTime
+		p.delay = delay
+		p.until = now + quietTime
 	}
 }
 
@@ -94,8 +95,10 @@ func (r *Receiver) arrivals() int64 {
 
 // timeOutcome records the delay of a delivery that is being settled now, and that arrived at the given time.
 func (r *Receiver) timeOutcome(arrived int64) {
-	t, now := r.tuningState(), r.Conn().Now
-	delay, pause := min(max(now-arrived, 1), quietTime), now-t.doneAt
+	t := r.tuningState()
+	now := r.Conn().Now
+	delay := min(max(now-arrived, 1), quietTime)
+	pause := now - t.doneAt
 	if t.minDelay == 0 || delay < t.minDelay || pause >= quietTime {
 		t.minDelay = delay
 	}
@@ -108,7 +111,8 @@ func (r *Receiver) tune() {
 	if r.arrivals() == 0 || r.gone {
 		return
 	}
-	t, c := r.tuningState(), r.Conn()
+	t := r.tuningState()
+	c := r.Conn()
 	if t.gathering != nil {
 		if r.gatheredExcess() > 0 {
 			r.wants.Store(true) // be notified when the collected bytes leave, to release them in the pool
@@ -128,22 +132,28 @@ func (r *Receiver) tune() {
 // tuneCapacity updates the delivery window, and sets the link's capacity from it. Completed deliveries do not count towards
 // growth while the link's undelivered bytes show that the receivers are falling behind.
 func (r *Receiver) tuneCapacity(t *tuning, c *transport.Conn) {
-	base, prepaid := int64(r.budgets.Capacity), int64(max(r.budgets.Capacity, r.budgets.MostCapacity))
+	base := int64(r.budgets.Capacity)
+	prepaid := int64(max(r.budgets.Capacity, r.budgets.MostCapacity))
 	open := r.open.Load() + r.newOpen
 	// On a link that carries many addresses from another router, credit is renewed when a message arrives, and each address
 	// has a window of its own.
 	if r.transit {
-		open, prepaid = 0, maxCapacity
+		open = 0
+		prepaid = maxCapacity
 	}
-	if t.deliveries.Hold(r.pooled(open)); open > prepaid {
+	t.deliveries.Hold(r.pooled(open))
+	if open > prepaid {
 		r.wants.Store(true) // be notified when the deliveries complete, to release them in the pool
 	}
 	if n := r.arrivals() - open - t.done; n > 0 {
 		if c.Now-t.doneAt >= quietTime {
 			t.streak = 0
 		}
-		t.done, t.doneAt, t.streak = t.done+n, c.Now, t.streak+n
-		rtt, limit := c.RTT(), int64(maxCapacity)
+		t.done = t.done + n
+		t.doneAt = c.Now
+		t.streak = t.streak + n
+		rtt := c.RTT()
+		limit := int64(maxCapacity)
 		if !r.transit {
 			rtt, limit = t.creditCycle(c, base, prepaid, r.budgets.LinkBytes)
 		}

@@ -100,7 +100,8 @@ func (o *Outlet) maxWindow() int32 { return hopWindow + int32(o.extra()/delivery
 // shortest time to an outcome since the outlet was last empty, so a queue at a slow receiver does not lengthen it. Below
 // buffers.LongRTT, the window does not grow. The caller holds the lock of by.
 func (o *Outlet) grow(c *Copy, by *transport.Conn) {
-	rtt, took := o.minRTT.Load(), max(by.Now-c.sentAt, 1)
+	rtt := o.minRTT.Load()
+	took := max(by.Now-c.sentAt, 1)
 	if rtt == 0 || took < rtt {
 		rtt = took
 		o.minRTT.Store(rtt)
@@ -114,7 +115,8 @@ func (o *Outlet) grow(c *Copy, by *transport.Conn) {
 	if rtt < buffers.LongRTT {
 		return
 	}
-	g, base := o.growthState(), o.account.budget.High
+	g := o.growthState()
+	base := o.account.budget.High
 	n := int64(c.n) * deliveryBytes
 	g.mu.Lock()
 	// Each message counts as at least its share of the initial byte limit, so that the limit in messages grows for small
@@ -138,7 +140,8 @@ func (g *hopGrowth) farthestRTT(now, sentAt int64) int64 {
 	if sentAt < g.newestSent && took < quietTime {
 		g.paused.add(now, took, now-g.doneAt)
 	}
-	g.doneAt, g.newestSent = now, max(g.newestSent, sentAt)
+	g.doneAt = now
+	g.newestSent = max(g.newestSent, sentAt)
 	rtt := g.paused.at(now)
 	if rtt != 0 && took > rtt-rtt/8 && took < 2*rtt {
 		g.paused.until = now + quietTime

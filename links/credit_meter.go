@@ -117,7 +117,9 @@ func (m *metered) sending(f *frames.Flow) {
 	}
 	limit, now := f.DeliveryCount+amqp.SequenceNo(f.LinkCredit), clock.Now()
 	if m.granted.Less(limit) && !m.probing && now-m.probedAt >= probeInterval {
-		m.probe, m.probedAt, m.probing = limit, now, true
+		m.probe = limit
+		m.probedAt = now
+		m.probing = true
 		f.Echo = true
 	}
 	m.probing = m.probing && !limit.Less(m.probe)
@@ -156,12 +158,15 @@ func (r *Receiver) grantMetered() WaitReason {
 		arriving += int(r.queued)
 	}
 	offer := Offer{Credit: int(r.Credit()) + arriving, Priority: m.report.Priority, Shared: m.report.Shared, Stored: m.report.Stored, Paused: paused, RTT: m.rtt}
-	offer.Role, offer.Stopping, offer.Repeats = m.report.role, m.report.stopping, m.report.Repeats
+	offer.Role = m.report.role
+	offer.Stopping = m.report.stopping
+	offer.Repeats = m.report.Repeats
 	if !paused {
 		offer.Available = int(max(m.report.Until.Sub(r.credit.DeliveryCount), 0))
 	}
 	if m.drained && arriving == 0 && r.queued == 0 {
-		offer.Drained, m.drained = true, false
+		offer.Drained = true
+		m.drained = false
 	}
 	w := m.Window(offer)
 	if w.Yield {
@@ -180,7 +185,8 @@ func (r *Receiver) grantMetered() WaitReason {
 	window, bound := r.withinBytes(min(int64(w.Credit-arriving), r.fit(limit)), waitReceiverDemand)
 	if !r.peer.MeshCredit {
 		if room := max(limit, r.unsettledLimit()) - r.open.Load(); room < window {
-			window, bound = room, waitUnsettledLimit
+			window = room
+			bound = waitUnsettledLimit
 		}
 	}
 	switch left := r.credit.Left(); {

@@ -37,13 +37,16 @@ func (d *Delivery) newShareCopy(by *transport.Conn) (c *Copy, unlisted bool) {
 		d.from.countCopies(d, by)
 	}
 	if d.address != nil && !wide && !loose { // the lock of d.address guards the stock
-		if c = d.takeFromStock(); alone {
+		c = d.takeFromStock()
+		if alone {
 			d.copies = append(d.copies, c)
 		}
 		return c, !alone
 	}
 	c = copyPool.Get().(*Copy)
-	if c.wide, c.loose = wide, loose; wide {
+	c.wide = wide
+	c.loose = loose
+	if wide {
 		d.from.holder().Charge(copyBytes)
 	}
 	return c, !loose
@@ -53,7 +56,8 @@ func (d *Delivery) newShareCopy(by *transport.Conn) (c *Copy, unlisted bool) {
 func (d *Delivery) listCopy(c *Copy) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	c.slot, d.copies = int32(len(d.copies)), append(d.copies, c)
+	c.slot = int32(len(d.copies))
+	d.copies = append(d.copies, c)
 }
 
 // takeFromStock returns an empty copy from the delivery's stock, or from copyPool if the stock is empty.
@@ -81,7 +85,8 @@ func (d *Delivery) recycleCopies() {
 		if c == &d.one {
 			continue
 		}
-		if *c = (Copy{}); d.stock != nil {
+		*c = (Copy{})
+		if d.stock != nil {
 			d.stock.free = append(d.stock.free, c)
 		} else {
 			copyPool.Put(c)
@@ -100,7 +105,7 @@ func (d *Delivery) free(c *Copy) {
 	if c.wide {
 		d.from.holder().Charge(-copyBytes)
 	}
-	if c.loose || c.wide && d.unlistCopy(c) {
+	if c.loose || (c.wide && d.unlistCopy(c)) {
 		*c = Copy{}
 		copyPool.Put(c)
 	}

@@ -47,7 +47,8 @@ func (o *Outlet) Copy(d *Delivery, by *transport.Conn) *Copy {
 // outlet's own link is counted: its bytes may keep the outlet over its high watermark although the link has nothing to send
 // (Outlet.starving).
 func (c *Copy) park() {
-	if c.parked = c.to == c.outlet.link; c.parked {
+	c.parked = c.to == c.outlet.link
+	if c.parked {
 		c.outlet.parked.Add(1)
 	}
 }
@@ -92,7 +93,8 @@ func (d *Delivery) countStream() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if st := &d.stream; st.made && !st.counts && st.bytes >= 0 {
-		st.bytes, st.counts = d.Content.Size(), true
+		st.bytes = d.Content.Size()
+		st.counts = true
 		if to, ok := d.copies[0].outlet.to.(RoutedDestination); ok {
 			to.CountStream(st.bytes)
 		}
@@ -119,7 +121,8 @@ func (o *Outlet) Replace(c *Copy, by *transport.Conn) *Copy {
 	c.leaveLink(false, by)
 	d.mu.Lock()
 	n.charge(d.Content.Size())
-	d.copies, c.relayed = append(d.copies, n), false
+	d.copies = append(d.copies, n)
+	c.relayed = false
 	d.mu.Unlock()
 	return n
 }
@@ -152,7 +155,8 @@ func (c *Copy) uncountStream(by *transport.Conn) {
 		return
 	}
 	d.mu.Lock()
-	bytes, counted := d.stream.bytes, d.stream.counts
+	bytes := d.stream.bytes
+	counted := d.stream.counts
 	d.stream.bytes = -1
 	d.mu.Unlock()
 	if counted {

@@ -94,7 +94,8 @@ type linkFeed struct {
 func (x *summaryFeeds) next(r *Receiver, from SummaryFeeder, maxBytes int) (update []byte, more bool) {
 	feed, ok := x.byLink[r]
 	if !ok {
-		if feed.next = from.SummaryFeed(r); feed.next == nil {
+		feed.next = from.SummaryFeed(r)
+		if feed.next == nil {
 			return nil, false
 		}
 	}

@@ -77,7 +77,8 @@ func JMSDestinationIn(section []byte) string {
 // jmsDestinationIn returns the capability for the value of keyJMSDestination in m, the annotation map of the message b. The
 // result is empty if the annotation is missing or invalid.
 func jmsDestinationIn(b []byte, m annotationMap) string {
-	at, end := m.entries.from, m.entries.to
+	at := m.entries.from
+	end := m.entries.to
 	if m.items == 0 || !bytes.Contains(b[at:end], []byte(keyJMSDestination)) {
 		return ""
 	}
@@ -103,6 +104,6 @@ func jmsDestinationIn(b []byte, m annotationMap) string {
 // isSymbol reports whether b is an AMQP encoding of the symbol name.
 func isSymbol(b []byte, name string) bool {
 	const sym8, sym32 = 0xa3, 0xb3
-	return len(b) == 2+len(name) && b[0] == sym8 && string(b[2:]) == name ||
-		len(b) == 5+len(name) && b[0] == sym32 && string(b[5:]) == name
+	return (len(b) == 2+len(name) && b[0] == sym8 && string(b[2:]) == name) ||
+		(len(b) == 5+len(name) && b[0] == sym32 && string(b[5:]) == name)
 }

@@ -45,7 +45,7 @@ type heir struct {
 // only if it knows the job's tenant. Consecutive offers of a queue have consecutive numbers. The result is nil if the way is not
 // ready, if the router takes no jobs over, or if checkTenant is set and the router cannot check tenants.
 func (w *Way) NewHeir(number int, checkTenant bool) *Hop {
-	if !w.ready() || !w.peer.TakesJobs || checkTenant && !w.peer.ChecksTenants {
+	if !w.ready() || !w.peer.TakesJobs || (checkTenant && !w.peer.ChecksTenants) {
 		return nil
 	}
 	h := NewTransit("heir") // the caller bounds the offer

@@ -72,7 +72,7 @@ func (r *round) add(o *Outlet, refusal *settle.Refusal, took time.Duration) {
 			r.missed = r.missed.With(workerName(o) + name)
 		}
 	}
-	r.newcomers = r.newcomers || seen && o.since > r.began
+	r.newcomers = r.newcomers || (seen && o.since > r.began)
 	r.outcome = settle.Limit(refusal.Outcome, maxKeptOutcome)
 }
 
@@ -91,7 +91,7 @@ func (r *round) skipUntried(outlets iter.Seq[*Outlet]) {
 }
 
 // hasTried reports whether o has had its turn in this round.
-func (r *round) hasTried(o *Outlet) bool { return r.refusers[o] || r.newcomers && o.since > r.began }
+func (r *round) hasTried(o *Outlet) bool { return r.refusers[o] || (r.newcomers && o.since > r.began) }
 
 // awaits reports whether the round is incomplete without o. A round does not wait for a worker that hangs.
 func (r *round) awaits(o *Outlet) bool { return !r.hasTried(o) && !o.flags.has(outletHangs) }
@@ -103,7 +103,8 @@ func (r *round) update(outlets iter.Seq[*Outlet], sweep bool) (untried bool) {
 	r.allHang = true
 	for o := range outlets {
 		r.allHang = r.allHang && o.flags.has(outletHangs)
-		if untried = untried || r.awaits(o); r.refusers[o] {
+		untried = untried || r.awaits(o)
+		if r.refusers[o] {
 			present++
 		}
 	}

@@ -217,7 +217,8 @@ func (o *Outlet) weigh(c *Copy) {
 	queued := a.queued.Add(c.queuedBytes())
 	if !c.inTransit() {
 		o.queued.Add(c.queuedBytes())
-		if o.weight = max(c.weight, o.weight-o.weight/16); !c.d.Complete() {
+		o.weight = max(c.weight, o.weight-o.weight/16)
+		if !c.d.Complete() {
 			o.weight = max(o.weight, streamWeight/weightUnit)
 		}
 		return
@@ -236,7 +237,7 @@ func (o *Outlet) weigh(c *Copy) {
 func (c *Copy) queuedBytes() int64 { return int64(c.n) * int64(c.weight) * weightUnit }
 
 // inTransit reports whether the copy is only relayed by this router, and was therefore bound without regard to any window.
-func (c *Copy) inTransit() bool { return c.transit || c.outlet.hop != nil && c.outlet.hop.transit }
+func (c *Copy) inTransit() bool { return c.transit || (c.outlet.hop != nil && c.outlet.hop.transit) }
 
 // unweigh undoes weigh when the transfer of the copy starts, or when the copy leaves its queue unsent. It reports whether
 // this has emptied the outlet's queue while the address waits for the allowance, so that the address has to be notified.
@@ -244,7 +245,9 @@ func (c *Copy) unweigh() (awaited bool) {
 	if c.weight == 0 {
 		return false
 	}
-	n, o, a := c.queuedBytes(), c.outlet, c.to.peer.allowance
+	n := c.queuedBytes()
+	o := c.outlet
+	a := c.to.peer.allowance
 	c.weight = 0
 	if queued, limit := a.queued.Add(-n), a.queue.Load(); limit != 0 && queued <= limit && queued+n > limit {
 		a.feeders.notify(nil)

@@ -62,7 +62,8 @@ func (r *Receiver) reviseOffer() {
 	}
 	l := ownLimits(r.holder()).stricter(o.onwardLimits(r.Conn().Now))
 	if differsEnough(l.queue, o.limits.queue) || differsEnough(l.address, o.limits.address) {
-		o.limits, o.due = l, true
+		o.limits = l
+		o.due = true
 	}
 	if o.due {
 		r.ep.WantFlow()
@@ -103,7 +104,7 @@ func ownLimits(h *buffers.Holder) (l memoryLimits) {
 // stricter returns the stricter value of each limit in l and other.
 func (l memoryLimits) stricter(other memoryLimits) memoryLimits {
 	stricter := func(a, b int64) int64 {
-		if a == 0 || b != 0 && b < a {
+		if a == 0 || (b != 0 && b < a) {
 			return b
 		}
 		return a
@@ -116,7 +117,7 @@ func (l memoryLimits) stricter(other memoryLimits) memoryLimits {
 func (o *offer) onwardLimits(now int64) (l memoryLimits) {
 	for _, f := range o.feedList() {
 		next := f.to.upstreamLimits()
-		if next.queue == 0 || next.address == 0 && now-f.last.Load() > feedIdle {
+		if next.queue == 0 || (next.address == 0 && now-f.last.Load() > feedIdle) {
 			o.endFeed(f)
 		} else {
 			l = l.stricter(next)
@@ -133,7 +134,9 @@ func (a *allowance) upstreamLimits() memoryLimits {
 	if l.queue != 0 && a.queued.Load() > l.queue {
 		l = l.stricter(memoryLimits{address: max(l.queue/queueShare/queueShare, minLimit)})
 	}
-	if l.queue, l.address = l.queue*3/2, l.address*3/2; l.address >= noLimitFrom {
+	l.queue = l.queue * 3 / 2
+	l.address = l.address * 3 / 2
+	if l.address >= noLimitFrom {
 		l.address = 0
 	}
 	if l.queue >= noLimitFrom && l.address == 0 {

@@ -37,7 +37,8 @@ func annotationsAt(b []byte, at int) (m annotationMap, ok bool) {
 	case len(s) >= 6 && s[3] == 0xc1:
 		m = annotationMap{span{at + 6, at + 5 + int(s[4])}, int(s[5])}
 	case len(s) >= 12 && s[3] == 0xd1:
-		size, items := binary.BigEndian.Uint32(s[4:]), binary.BigEndian.Uint32(s[8:])
+		size := binary.BigEndian.Uint32(s[4:])
+		items := binary.BigEndian.Uint32(s[8:])
 		if size >= runBelow || items >= runBelow {
 			return m, false
 		}
@@ -110,7 +111,8 @@ func (d *Delivery) alike(b []byte) (bare int, varies, ok bool) {
 // the message b, as it has found in the message first. The peer p has sent both messages.
 func (n *notes) sameRouterEntries(first, b []byte, m annotationMap, p *Peer) bool {
 	own := n.senderEntries(m)
-	at, end := own.entries.from, own.entries.to
+	at := own.entries.from
+	end := own.entries.to
 	if n.routers && (own.items < 0 || at > end ||
 		!bytes.Equal(b[m.entries.from:at], first[n.all.entries.from:n.user.from]) ||
 		!bytes.Equal(b[end:m.entries.to], first[n.user.to:n.section.to])) {

@@ -43,7 +43,7 @@ func (d *Delivery) Merge(e *Delivery) bool {
 	}
 	message, _ := e.Content.Whole()
 	_, varies, ok := d.alike(message.Bytes())
-	if !ok || d.presettled != presettledHere && !d.takeOverID(e) {
+	if !ok || (d.presettled != presettledHere && !d.takeOverID(e)) {
 		return false
 	}
 	d.addTopic(e.topic)

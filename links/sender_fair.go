@@ -73,7 +73,8 @@ func (s *Sender) NextPriority() (priority int, group any) {
 	if s.next > len(s.taken)/2 { // otherwise a queue that never runs empty would grow forever
 		n := copy(s.taken, s.taken[s.next:])
 		clear(s.taken[n:])
-		s.taken, s.next = s.taken[:n], 0
+		s.taken = s.taken[:n]
+		s.next = 0
 	}
 	s.take()
 	if s.peer.Router && !s.stream { // a stream link carries only one flow
@@ -100,7 +101,8 @@ func (s *Sender) sortQueue() {
 	}
 	sorted := len(queue)
 	if s.fair == nil || len(s.fair.finish) > 2*len(queue)+spareFlows {
-		s.fair, sorted = &fairQueue{finish: make(map[flowKey]int64)}, 0
+		s.fair = &fairQueue{finish: make(map[flowKey]int64)}
+		sorted = 0
 	}
 	for sorted > 0 && queue[sorted-1].start == 0 {
 		sorted--
@@ -126,8 +128,9 @@ func (s *Sender) sortQueue() {
 
 // precedes reports whether it is to be sent before other.
 func (it *item) precedes(other *item) bool {
-	p, q := it.c.d.Priority, other.c.d.Priority
-	return p > q || p == q && it.start < other.start
+	p := it.c.d.Priority
+	q := other.c.d.Priority
+	return p > q || (p == q && it.start < other.start)
 }
 
 // advance is called before the first message of queue is taken. It moves the oldest message to the front if that is due for
@@ -145,7 +148,8 @@ func (q *fairQueue) advance(queue []item) {
 
 // promoteOldest compares the first message of each priority, and moves the oldest to the front.
 func promoteOldest(queue []item) {
-	oldest, seen := 0, 0
+	oldest := 0
+	seen := 0
 	for i := range queue {
 		d := queue[i].c.d
 		if seen&(1<<d.Priority) == 0 && d.Arrived < queue[oldest].c.d.Arrived {

@@ -42,11 +42,12 @@ func (s *Sender) keepRemainder(c *Copy) bool {
 	if w, ok := c.outlet.to.(sharedWorker); ok && w.IsShared() && d.cutThrough && d.FromInterior() {
 		return false
 	}
-	refused := c.state == copyCut || s.most != 0 && d.untappedSize() > s.most
+	refused := c.state == copyCut || (s.most != 0 && d.untappedSize() > s.most)
 	if refused || !d.Complete() || d.Aborted() {
 		return false
 	}
-	holder, size := s.conn.Holder(), d.Size()-c.cursor.Read
+	holder := s.conn.Holder()
+	size := d.Size() - c.cursor.Read
 	copies := size <= min(maxCopiedRemainder, holder.Room()/4)
 	// Hung receivers must leave the sender room to gather its next message.
 	shares := d.Gathered() && !d.cutThrough && d.from.holder().GatherRoom() >= d.Size()
@@ -84,7 +85,8 @@ func (s *Sender) hasRemainder() bool {
 
 // writeRemainder writes one frame of the remainder, and returns its size. The delivery is settled, since its sender has an outcome.
 func (s *Sender) writeRemainder(o *transport.Output) int {
-	r, t := s.failures.record.remainder, &o.Scratch
+	r := s.failures.record.remainder
+	t := &o.Scratch
 	*t = frames.Transfer{Handle: uint32(s.ep.Handle()), HasSettled: true, Settled: !s.unsettledOnly}
 	part := r.parts[0]
 	n := min(part.Len(), s.Session().Room(t), s.conn.PayloadLimit())

@@ -77,7 +77,8 @@ func (m *current) streamState() *streamState {
 // SetStallTimeout gives the message, which must be Active, a stall timeout that overrides the timeouts of its addresses.
 func (u Upload) SetStallTimeout(timeout int64) {
 	st := u.From.current.streamState()
-	st.timeout, st.hasTimeout = timeout, true
+	st.timeout = timeout
+	st.hasTimeout = true
 }
 
 // StallTimeout returns the timeout that was set with SetStallTimeout, or else ofAddress, the timeout of the calling address.
@@ -108,7 +109,7 @@ func (u Upload) AbortIfStalled(now, timeout int64) (aborted bool) {
 // hasStalled reports whether the arriving message has made no progress for timeout. It restarts that time while the router
 // itself keeps the link paused.
 func (r *Receiver) hasStalled(now, timeout int64) bool {
-	if r.paused() || r.Held() && r.Session().Full() {
+	if r.paused() || (r.Held() && r.Session().Full()) {
 		r.current.progressed(now)
 	}
 	return now-r.current.progressAt >= timeout
@@ -148,7 +149,8 @@ func overLimit(why string) messaging.DeliveryState {
 func (r *Receiver) refuse(outcome messaging.DeliveryState) {
 	m := &r.current
 	r.reportRejection(m.d, outcome)
-	m.d.refusal, m.state = &outcome, messageDiscarded
+	m.d.refusal = &outcome
+	m.state = messageDiscarded
 	for _, b := range m.branches {
 		b.refusal = &outcome
 	}

@@ -134,7 +134,7 @@ func (b *Balance) Release() {
 		return
 	}
 	c := b.counts()
-	if c.UnderWay() != 0 || c != (BalanceCounts{}) && s.hasRoom(b.name, !c.healthy()) {
+	if c.UnderWay() != 0 || (c != (BalanceCounts{}) && s.hasRoom(b.name, !c.healthy())) {
 		s.listUnused(b)
 		return
 	}

@@ -71,17 +71,21 @@ func (w *Way) takeStream(p pipeline, by *transport.Conn) (s *Sender) {
 	case w.closed:
 		return nil
 	case n > 0:
-		s, w.idle = w.idle[n-1], w.idle[:n-1]
+		s = w.idle[n-1]
+		w.idle = w.idle[:n-1]
 		s.fresh = false
 	case w.spare != nil:
-		s, w.spare = w.spare, nil
+		s = w.spare
+		w.spare = nil
 	case len(w.streamLinks) < w.most:
 		s = w.newStream(by)
 	default:
 		s = w.newPending()
 	}
 	u := s.use
-	u.pipeline, u.followers, u.nextPause = p, 0, 0
+	u.pipeline = p
+	u.followers = 0
+	u.nextPause = 0
 	u.messages.Store(1)
 	u.opening.Store(true)
 	if p.from != nil && w.peer.MeshCredit {
@@ -98,7 +102,8 @@ func (w *Way) takeStream(p pipeline, by *transport.Conn) (s *Sender) {
 // newStream creates a stream link and schedules its attach. The caller holds w.mu.
 func (w *Way) newStream(by *transport.Conn) *Sender {
 	s := newRouterSender(w, true)
-	s.use, s.fresh = new(streamUse), true
+	s.use = new(streamUse)
+	s.fresh = true
 	w.attachStream(s, by)
 	return s
 }
@@ -115,7 +120,8 @@ func (w *Way) attachStream(s *Sender, by *transport.Conn) {
 // caller holds w.mu.
 func (w *Way) newPending() *Sender {
 	s := newRouterSender(w, true)
-	s.use, s.fresh = new(streamUse), true
+	s.use = new(streamUse)
+	s.fresh = true
 	s.account.budget.High += w.budgets.LinkBytes
 	w.watchShortage()
 	if n := len(w.pending); n&(n-1) == 0 { // prune unused links whenever the length is a power of two
@@ -189,7 +195,8 @@ func (w *Way) endStream(s *Sender, by *transport.Conn) {
 func (w *Way) releaseStream(s *Sender, n int32, aborted bool, by *transport.Conn) {
 	w.mu.Lock()
 	u := s.use
-	if u.aborted = u.aborted || aborted; u.messages.Add(-n) > 0 {
+	u.aborted = u.aborted || aborted
+	if u.messages.Add(-n) > 0 {
 		w.mu.Unlock()
 		return
 	}

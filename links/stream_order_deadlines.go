@@ -28,7 +28,8 @@ func (u Upload) Expire(now, timeout int64) (aborted bool) {
 		return false
 	}
 	o := m.ordered
-	if o.Expire(now, timeout); !u.Active() {
+	o.Expire(now, timeout)
+	if !u.Active() {
 		return true
 	}
 	switch {
@@ -83,7 +84,7 @@ func (u Upload) Stranded(at Address) bool {
 	return slices.ContainsFunc(o.parts, func(p *streamPart) bool {
 		p.d.mu.Lock()
 		defer p.d.mu.Unlock()
-		placed := p.ticket != nil && p.ticket.passed || len(p.d.copies) == 1 && p.d.copies[0].relayed
+		placed := (p.ticket != nil && p.ticket.passed) || (len(p.d.copies) == 1 && p.d.copies[0].relayed)
 		return p.d.address == at && placed && p.status.needsWorker()
 	})
 }
@@ -104,7 +105,7 @@ func (u Upload) Recall(at Address, by *transport.Conn) {
 func (o *orderedStream) recall(at Address) {
 	by := o.r.Conn()
 	for _, p := range o.parts {
-		if o.State() != totalorder.Numbered || !p.currentStatus().needsWorker() || at != nil && p.d.At() != at {
+		if o.State() != totalorder.Numbered || !p.currentStatus().needsWorker() || (at != nil && p.d.At() != at) {
 			continue
 		}
 		var next *Sender

@@ -72,7 +72,8 @@ func (p *streamPart) step(e partEvent, by *transport.Conn) {
 	if next == partUnchanged {
 		return
 	}
-	if p.status = next; next == partInOrder || next == partBegun {
+	p.status = next
+	if next == partInOrder || next == partBegun {
 		p.releasePlaceholder(by)
 	}
 }
@@ -114,14 +115,14 @@ func (p *streamPart) checkLocked(is func(*streamPart) bool) bool {
 }
 
 func (p *streamPart) needsPlace() bool {
-	return !p.ended.Load() && (p.awaits.Load() || p.status == partDisplaced && p.ticket == nil)
+	return !p.ended.Load() && (p.awaits.Load() || (p.status == partDisplaced && p.ticket == nil))
 }
 
 func (p *streamPart) cameLate() bool { return p.ticket != nil && p.ticket.late }
 
 // outOfOrder reports whether the part is displaced, or goes to a router that does not take part in the ordering.
 func (p *streamPart) outOfOrder() bool {
-	return p.status == partDisplaced || p.ticket != nil && p.ticket.toRouter
+	return p.status == partDisplaced || (p.ticket != nil && p.ticket.toRouter)
 }
 
 // commit gives the part's ticket the final number of the stream, unless there is no ticket or it has the number already. A
@@ -133,7 +134,8 @@ func (p *streamPart) commit() {
 	if k == nil || k.numbered {
 		return
 	}
-	if k.numbered, k.late = true, k.at.commit(k, p.Number(), by); !k.late {
+	k.numbered, k.late = true, k.at.commit(k, p.Number(), by)
+	if !k.late {
 		p.step(foundPosition, by)
 	}
 }
@@ -146,7 +148,8 @@ func (p *streamPart) begin(by *transport.Conn) {
 	}
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
-	if p.step(foundWorker, by); p.ticket != nil {
+	p.step(foundWorker, by)
+	if p.ticket != nil {
 		p.ticket.at.use(p.ticket, by)
 	}
 }
@@ -183,7 +186,8 @@ func (d *Delivery) leavePosition(keep bool, by *transport.Conn) {
 	default:
 		k.release(by)
 	}
-	if p.ticket = nil; p.placed.Load() {
+	p.ticket = nil
+	if p.placed.Load() {
 		p.step(leftPosition, by)
 	}
 }
@@ -217,7 +221,8 @@ func (p *streamPart) cameBack(by *transport.Conn) {
 // A part that is still waiting is handed back to its address, and may then go to any receiver.
 func (p *streamPart) withdraw(by *transport.Conn) {
 	p.d.mu.Lock()
-	k, status := p.ticket, p.status
+	k := p.ticket
+	status := p.status
 	p.releasePlaceholder(by)
 	p.d.mu.Unlock()
 	if k == nil {

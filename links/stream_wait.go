@@ -138,7 +138,8 @@ func (o *orderedStream) obstacle(at Address) obstacle {
 func (r *Receiver) obstacleOf(d *Delivery) (found obstacle) {
 	var stopped []obstacle
 	d.mu.Lock()
-	at, bound := d.address, d.bound
+	at := d.address
+	bound := d.bound
 	atTurnstile := d.part != nil && d.part.ticket != nil && !d.part.ticket.passed
 	for _, c := range d.copies {
 		if !c.closed && (c.encoded == 0 || c.account.holds(r)) {

@@ -74,7 +74,9 @@ func (p *Peer) Subscribed(c *transport.Conn, confirmer Confirmer) {
 	if p.fence == nil {
 		p.fence = new(fence)
 	}
-	p.fence.confirmer, p.fence.until, p.fence.asked = confirmer, c.Now+int64(fenceTime), nil
+	p.fence.confirmer = confirmer
+	p.fence.until = c.Now + int64(fenceTime)
+	p.fence.asked = nil
 }
 
 // active reports whether new messages may have to wait. A nil f is allowed.
@@ -83,8 +85,9 @@ func (f *fence) active() bool { return f != nil && f.until != 0 }
 // await returns the confirmation for which a message to key has to wait, requesting it if necessary, and registers w to be
 // notified of its end. It returns nil if the message need not wait.
 func (f *fence) await(conn *transport.Conn, key fenceKey, w confirmationWaiter) *confirmation {
-	if all := f.asked[fenceKey{}]; conn.Now >= f.until || all != nil && all.ended {
-		f.until, f.asked = 0, nil
+	if all := f.asked[fenceKey{}]; conn.Now >= f.until || (all != nil && all.ended) {
+		f.until = 0
+		f.asked = nil
 		return nil
 	}
 	c := f.asked[key]
@@ -123,7 +126,8 @@ func (f *fence) ask(conn *transport.Conn, key fenceKey) *confirmation {
 
 func (c *confirmation) end(*transport.Conn) {
 	waiters := c.waiters
-	c.ended, c.waiters = true, nil
+	c.ended = true
+	c.waiters = nil
 	for _, w := range waiters {
 		w.confirmed()
 	}
@@ -143,7 +147,7 @@ func (r *Receiver) awaitConfirmation(first *waitingFrame) {
 func (f *waitingFrame) to(p *Peer) string {
 	b := f.payload.Bytes()
 	env, err := messaging.Scan(b, messaging.SectionProperties)
-	if f.format != 0 || err != nil || env.Properties.Len() == 0 || p.Believe != BelieveNone && env.MessageAnnotations.Len() > 0 {
+	if f.format != 0 || err != nil || env.Properties.Len() == 0 || (p.Believe != BelieveNone && env.MessageAnnotations.Len() > 0) {
 		return ""
 	}
 	to, _, _ := messaging.PropertiesTo(env.Properties.Of(b))
@@ -183,7 +187,8 @@ func (r *Receiver) withhold() {
 			}
 		}
 	}
-	if r.withheld = d.pending > 0; r.withheld {
+	r.withheld = d.pending > 0
+	if r.withheld {
 		f.withheld += d.bytes
 	}
 }
@@ -191,7 +196,8 @@ func (r *Receiver) withhold() {
 // confirmed implements confirmationWaiter. After the last confirmation it forwards the messages, and completes the end of
 // the link.
 func (d *detachedLink) confirmed() {
-	if d.pending--; d.pending == 0 {
+	d.pending--
+	if d.pending == 0 {
 		d.r.peer.fence.withheld -= d.bytes
 		d.r.withheld = false
 		d.r.EndBatch()

@@ -86,12 +86,16 @@ func (h *head) chargeMemory(to *buffers.Holder) {
 // known, the message ends, or maxEnvelope bytes have arrived, and then passes them to postOrHold as one first frame.
 func (r *Receiver) sortTransactional(t *frames.Transfer, payload buffers.Slice, first bool) error {
 	r.run = nil // otherwise Join would add the next transfer, which has the same state, to the open batch
-	h, b := r.peer.heads.of(r), payload.Bytes()
+	h := r.peer.heads.of(r)
+	b := payload.Bytes()
 	switch {
 	case h != nil:
 		h.bytes = append(h.bytes, b...)
-		h.transfer.More, h.transfer.Aborted, h.transfer.Settled = t.More, t.Aborted, t.Settled || h.transfer.Settled
-		t, b = &h.transfer, h.bytes
+		h.transfer.More = t.More
+		h.transfer.Aborted = t.Aborted
+		h.transfer.Settled = t.Settled || h.transfer.Settled
+		t = &h.transfer
+		b = h.bytes
 	case !first:
 		return r.holdTransactional(t, payload, false)
 	}
@@ -100,11 +104,13 @@ func (r *Receiver) sortTransactional(t *frames.Transfer, payload buffers.Slice, 
 	if known || h == nil || len(b) >= h.nextScan {
 		var found bool
 		to, found = destinationIn(b, t.MessageFormat)
-		if known = known || found; h != nil {
+		known = known || found
+		if h != nil {
 			h.nextScan = 2 * len(b)
 		}
 	}
-	if r.inTransaction = !known; !known {
+	r.inTransaction = !known
+	if !known {
 		if h == nil {
 			h = r.peer.keepHead(r, t, b)
 		}

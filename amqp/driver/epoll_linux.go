@@ -101,7 +101,9 @@ func (e *epoll) yield() {
 		return
 	}
 	metrics.Read(e.samples[:]) // other callers hold the metrics lock only to copy counters
-	procs, running, runnable := e.samples[0].Value.Uint64(), e.samples[1].Value.Uint64(), e.samples[2].Value.Uint64()
+	procs := e.samples[0].Value.Uint64()
+	running := e.samples[1].Value.Uint64()
+	runnable := e.samples[2].Value.Uint64()
 	e.lookedAt, e.procs, e.spare = now, int(procs), running+runnable < procs
 	quickCalls.Store(procs > 1)
 	if !e.spare {

@@ -106,7 +106,8 @@ func (x *executor) watch() {
 		go x.resume(x.runner)
 	}
 	x.watching.Store(x.stepping)
-	if x.seen = x.steps; x.stepping {
+	x.seen = x.steps
+	if x.stepping {
 		x.watchdog.Reset(stuckAfter)
 	}
 }
@@ -123,7 +124,8 @@ type load struct {
 // shares decides whether the rest of a batch, which has run for took so far, is handed over to other goroutines. If so, it
 // returns how many reads and how many kicks each goroutine gets. Otherwise it returns zeros.
 func (b *batch) shares(took time.Duration, l load) (reads, kicks int) {
-	taken, worth := b.read+b.kick, batchTime/2
+	taken := b.read + b.kick
+	worth := batchTime / 2
 	if l.saturated {
 		worth = minShare
 	}

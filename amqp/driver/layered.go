@@ -75,7 +75,8 @@ func (w *layeredWire) receive(in *input, wait bool) error {
 		return err
 	}
 	in.size = r.size
-	w.socket.unread, w.starved = r.chunk.Bytes()[r.start:r.end], false
+	w.socket.unread = r.chunk.Bytes()[r.start:r.end]
+	w.starved = false
 	w.readAt.Store(clock.Now())
 	return nil
 }
@@ -100,7 +101,8 @@ func (w *layeredWire) decode(in *input) (total int) {
 		in.end += n
 		total += n
 		if err == errWouldBlock {
-			w.socket.unread, w.starved = nil, true
+			w.socket.unread = nil
+			w.starved = true
 			w.received.drop()
 			for i := range w.tls {
 				w.tls[i].trim(w.socket.holder)
@@ -144,11 +146,14 @@ func (w *layeredWire) encode(vec [][]byte, size int) (err error) {
 	}
 	chunk := buffers.GetChunk(nil, min(size, stageSize))
 	defer chunk.Release(1)
-	stage, used := chunk.Bytes(), 0
+	stage := chunk.Bytes()
+	used := 0
 	for _, b := range vec {
 		for len(b) > 0 && err == nil {
 			n := copy(stage[used:], b)
-			b, used, size = b[n:], used+n, size-n
+			b = b[n:]
+			used = used + n
+			size = size - n
 			if used == len(stage) || size == 0 {
 				_, err = w.top.Write(stage[:used])
 				used = 0

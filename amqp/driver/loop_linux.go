@@ -66,7 +66,10 @@ func (l *loop) run(runner uint64) {
 	var ready [maxEvents]*polled
 	for {
 		began := clock.Now()
-		r.now, r.reads, r.bytes, r.spreadUntil = began, 0, 0, l.moderator.spreadUntil
+		r.now = began
+		r.reads = 0
+		r.bytes = 0
+		r.spreadUntil = l.moderator.spreadUntil
 		r.load = load{helpers: l.epoll.procs - 1, saturated: began < l.moderator.saturatedUntil}
 		if !l.work(runner, &r) {
 			return
@@ -88,7 +91,8 @@ func (l *loop) run(runner uint64) {
 			if p := ready[i]; p != nil {
 				ready[i] = nil
 				d, woken := p.notify(e.Events)
-				if r.shared = r.shared || woken; d != nil {
+				r.shared = r.shared || woken
+				if d != nil {
 					l.batch.reads = append(l.batch.reads, d)
 				}
 			}

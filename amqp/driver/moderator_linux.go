@@ -60,7 +60,8 @@ func (m *moderator) count(began, now int64, reads, bytes int) time.Duration {
 	m.period.busy += busy
 	m.period.reads += reads
 	m.period.bytes += bytes
-	if m.period.length = time.Duration(now - m.began); m.period.length >= loadPeriod {
+	m.period.length = time.Duration(now - m.began)
+	if m.period.length >= loadPeriod {
 		m.endPeriod(now)
 	}
 	if m.state == pausing {
@@ -75,7 +76,8 @@ func (m *moderator) endPeriod(now int64) {
 	if last.busy > last.length*3/4 {
 		m.spreadUntil = now + int64(spreadTime)
 	}
-	if m.full++; last.busy < last.length*7/8 {
+	m.full++
+	if last.busy < last.length*7/8 {
 		m.full = 0
 	} else if m.full >= fullPeriods {
 		m.saturatedUntil = m.spreadUntil
@@ -83,12 +85,15 @@ func (m *moderator) endPeriod(now int64) {
 	m.left--
 	switch {
 	case m.state == unpaused:
-		if m.unpaused = last; m.left < 0 && last.busy > last.length/2 && last.bytes < last.reads*smallBatch/2 {
-			m.state, m.left = pausing, pausedPeriods
+		m.unpaused = last
+		if m.left < 0 && last.busy > last.length/2 && last.bytes < last.reads*smallBatch/2 {
+			m.state = pausing
+			m.left = pausedPeriods
 		}
 	case !last.betterThan(m.unpaused):
 		m.backoff = min(2*m.backoff+1, maxBackoff)
-		m.state, m.left = unpaused, m.backoff
+		m.state = unpaused
+		m.left = m.backoff
 	case m.left == 0:
 		m.state = unpaused
 	default:

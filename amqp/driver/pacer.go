@@ -89,7 +89,8 @@ func (p *pacer) endBurst() {
 		p.setBurst(2 * p.burst)
 	}
 	p.throttled = (p.throttled || p.blocked >= queueTarget/2) && p.burst < fastBurst
-	p.written, p.blocked = 0, 0
+	p.written = 0
+	p.blocked = 0
 }
 
 func (p *pacer) setBurst(n int) (ok bool) {

@@ -74,10 +74,11 @@ func (p *polled) notify(events uint32) (resume *Driver, woken bool) {
 		woken = p.in.busy && !p.in.ready
 		p.in.ready = true
 		p.hungUp = p.hungUp || events&(unix.EPOLLRDHUP|ended) != 0
-		resume, p.parked = p.parked, nil
+		resume = p.parked
+		p.parked = nil
 	}
 	if events&(unix.EPOLLOUT|ended) != 0 {
-		woken = woken || p.out.busy && !p.out.ready
+		woken = woken || (p.out.busy && !p.out.ready)
 		p.out.ready = true
 	}
 	if woken {
@@ -100,7 +101,7 @@ const (
 func (p *polled) park(d *Driver, last readResult) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if last == readFull || last == readShort && p.hungUp || p.in.ready || p.failure(&p.in) != nil {
+	if last == readFull || (last == readShort && p.hungUp) || p.in.ready || p.failure(&p.in) != nil {
 		return false
 	}
 	p.parked = d
@@ -160,7 +161,8 @@ func (p *polled) attempt(dir *direction, f func(fd uintptr) bool) (err error) {
 
 // release ends a use of the descriptor. It may unlock mu for a while.
 func (p *polled) release() {
-	if p.users--; p.users == 0 && p.closed {
+	p.users--
+	if p.users == 0 && p.closed {
 		p.mu.Unlock()
 		eventLoop.remove(p)
 		_ = unix.Close(p.fd)
@@ -198,7 +200,8 @@ func (p *polled) expireAt(dir *direction, t time.Time) {
 	if dir.deadline != nil {
 		dir.deadline.Stop()
 	}
-	dir.deadline, dir.expired = nil, false
+	dir.deadline = nil
+	dir.expired = false
 	if t.IsZero() {
 		return
 	}

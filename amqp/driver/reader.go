@@ -108,7 +108,7 @@ func (d *Driver) await(pending func(context.Context) sasl.Step, w *worklist) boo
 		d.written.Wait()
 	}
 	d.awaitMemory()
-	ended := d.conn.Ended() || d.failed && d.conn.Congested()
+	ended := d.conn.Ended() || (d.failed && d.conn.Congested())
 	if ended {
 		d.lose(errEnded)
 	}

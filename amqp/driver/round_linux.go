@@ -39,7 +39,8 @@ type round struct {
 
 // turn is one pass of readLoop for an event loop. It leaves the writes to other connections to the round, and never waits.
 func (d *Driver) turn(w *round) {
-	began, cpu := w.now, time.Duration(0)
+	began := w.now
+	cpu := time.Duration(0)
 	timed := began < d.timedUntil
 	if timed {
 		cpu = threadTime()
@@ -49,7 +50,7 @@ func (d *Driver) turn(w *round) {
 	if took := time.Duration(w.now - began); took > longTurn {
 		// On a busy machine most long turns have only been preempted. CPU time shows the difference, but reading it costs a
 		// system call.
-		if took > stuckAfter || timed && (threadTime()-cpu).Abs() > longTurn { // a change of threads means that the turn has blocked
+		if took > stuckAfter || (timed && (threadTime()-cpu).Abs() > longTurn) { // a change of threads means that the turn has blocked
 			d.bannedUntil = w.now + int64(banFactor*took)
 		}
 		d.timedUntil = max(w.now, d.bannedUntil) + int64(timedFor)

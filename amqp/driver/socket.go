@@ -94,7 +94,8 @@ func (s *socket) Write(b []byte) (int, error) {
 	}
 	defer s.mu.Unlock()
 	if s.batch == 0 {
-		if s.control += len(b); s.control > maxControl {
+		s.control += len(b)
+		if s.control > maxControl {
 			return 0, errControlFlood
 		}
 	}
@@ -133,7 +134,8 @@ func (s *socket) beginBatch(n int) {
 func (s *socket) endBatch(r *records) {
 	s.mu.Lock()
 	s.queue, *r = *r, s.queue
-	s.batch, s.control = 0, 0
+	s.batch = 0
+	s.control = 0
 	s.mu.Unlock()
 }
 
@@ -156,7 +158,8 @@ func (r *records) add(h *buffers.Holder, b []byte, total int) {
 		last := len(r.vec) - 1
 		if last < 0 || len(r.vec[last]) == cap(r.vec[last]) {
 			c := buffers.GetChunk(h, min(max(len(b), total), stageSize))
-			r.vec, r.chunks = append(r.vec, c.Bytes()[:0]), append(r.chunks, c)
+			r.vec = append(r.vec, c.Bytes()[:0])
+			r.chunks = append(r.chunks, c)
 			last++
 		}
 		n := min(len(b), cap(r.vec[last])-len(r.vec[last]))
@@ -170,5 +173,6 @@ func (r *records) release() {
 	}
 	clear(r.vec)
 	clear(r.chunks)
-	r.vec, r.chunks = r.vec[:0], r.chunks[:0]
+	r.vec = r.vec[:0]
+	r.chunks = r.chunks[:0]
 }

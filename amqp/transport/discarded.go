@@ -18,7 +18,8 @@ type lostDeliveries struct {
 
 func (l *lostDeliveries) add(last amqp.DeliveryNumber) {
 	if !l.any || l.last.Less(last) {
-		l.any, l.last = true, last
+		l.any = true
+		l.last = last
 	}
 }
 

@@ -32,7 +32,8 @@ func (e *Endpoint) deferDetach(f *frames.Detach) bool {
 	s.unlink(e, f.Closed)
 	if s.state == sessionMapped {
 		s.byRemote.remove(f.Handle)
-		e.state, e.peerClosed = detachReceived, f.Closed
+		e.state = detachReceived
+		e.peerClosed = f.Closed
 		s.conn.names[linkName{e.name, e.role}] = e // so that steal can answer the detach if the peer reuses the name
 	}
 	return true

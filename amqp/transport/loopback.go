@@ -21,7 +21,8 @@ type LoopbackPeer interface {
 // outlasts the connection, and the outcomes of its messages outlast the link. The caller ends both, with Detach and Forget.
 func (c *Conn) Loopback(l Receiving, name string, peer LoopbackPeer) *Endpoint {
 	s := &Session{conn: c, state: sessionUnmapped, loopback: peer}
-	s.disposeThese, s.resolveThese = s.disposedBy, s.resolvedBy
+	s.disposeThese = s.disposedBy
+	s.resolveThese = s.resolvedBy
 	s.init(c, 0)
 	e := &Endpoint{session: s, state: attached, link: l, name: name, role: amqp.RoleReceiver}
 	e.countLink(1)
@@ -36,7 +37,8 @@ func (e *Endpoint) Feed(id amqp.DeliveryNumber, format uint32, payload buffers.S
 		payload.Release()
 		return
 	}
-	e.first, e.inDelivery = !e.inDelivery, more
+	e.first = !e.inDelivery
+	e.inDelivery = more
 	e.session.waiting++
 	t := frames.Transfer{DeliveryID: id, HasDeliveryID: true, MessageFormat: format, HasMessageFormat: true, More: more}
 	if err := e.link.(Receiving).Transfer(&t, payload); err != nil {

@@ -114,7 +114,8 @@ func (e *Endpoint) countLink(n int) {
 	if e.role != amqp.RoleReceiver {
 		return
 	}
-	if s.incomingLinks += n; n > 0 {
+	s.incomingLinks += n
+	if n > 0 {
 		s.spill()
 	}
 }

@@ -48,8 +48,9 @@ func (p *pinger) start(e *Endpoint, now int64) bool {
 	if e != p.link || p.sent != 0 || now < p.due {
 		return false
 	}
-	p.sent, p.count = now, min(p.count+1, maxInitialPings)
-	if p.count == maxInitialPings || p.count >= minInitialPings && e.Conn().RTT() < buffers.LongRTT {
+	p.sent = now
+	p.count = min(p.count+1, maxInitialPings)
+	if p.count == maxInitialPings || (p.count >= minInitialPings && e.Conn().RTT() < buffers.LongRTT) {
 		p.due = now + pingInterval
 	}
 	return true

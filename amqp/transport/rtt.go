@@ -39,7 +39,8 @@ type rttEstimate struct {
 
 func (e *rttEstimate) arrived(now int64) {
 	if now != e.arrival {
-		e.silence, e.arrival = now-e.arrival, now
+		e.silence = now - e.arrival
+		e.arrival = now
 	}
 }
 
@@ -55,7 +56,8 @@ func (e *rttEstimate) add(sample int64, exact, silent bool) {
 	case 2*sample < 3*old:
 		e.slow = 0
 	case silent:
-		if e.slow++; e.slow == 1 || sample < e.slowMin {
+		e.slow++
+		if e.slow == 1 || sample < e.slowMin {
 			e.slowMin = sample
 		}
 		if e.slow == slowSamples {
@@ -65,7 +67,7 @@ func (e *rttEstimate) add(sample int64, exact, silent bool) {
 	case e.slow > 0:
 		e.slowMin = min(e.slowMin, sample)
 	}
-	if exact && 2*sample < 3*e.minimum || e.confirmed.Load() != 0 {
+	if (exact && 2*sample < 3*e.minimum) || e.confirmed.Load() != 0 {
 		e.confirm()
 	}
 }
@@ -102,7 +104,8 @@ func (p *grantProbe) announce(c *Conn, limit uint32) {
 		return
 	}
 	if p.sent == 0 {
-		p.sent, p.mark = c.Now, p.limit
+		p.sent = c.Now
+		p.mark = p.limit
 	}
 	p.limit = limit
 }

@@ -172,7 +172,8 @@ func serveRound(o *Output, links []candidate) (again bool) {
 				}
 			}
 		}
-		if l.ticket = 0; l.link.(Sending).WriteTransfers(o, quantum) {
+		l.ticket = 0
+		if l.link.(Sending).WriteTransfers(o, quantum) {
 			l.takeTicket()
 			again = true
 		}

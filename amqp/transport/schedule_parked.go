@@ -44,7 +44,8 @@ func (s *Session) park(e *Endpoint, priority int) {
 	if s.parked == nil {
 		s.parked = new(parkedLinks)
 	}
-	e.parked, e.priority = true, uint8(priority)
+	e.parked = true
+	e.priority = uint8(priority)
 	queue := &s.parked[priority]
 	i, found := slices.BinarySearchFunc(*queue, e.ticket, func(p parkedLink, ticket uint64) int { return cmp.Compare(p.ticket, ticket) })
 	if !found {
@@ -66,7 +67,8 @@ func (s *Session) unpark(n int) (first candidate) {
 		s.parked[priority] = queue
 		for _, p := range queue[:min(n, len(queue))] {
 			if e := p.endpoint; e.parked && !p.isStale(priority) {
-				e.parked, e.listedReady = false, true
+				e.parked = false
+				e.listedReady = true
 				s.readyLinks = append(s.readyLinks, e)
 			}
 		}

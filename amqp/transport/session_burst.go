@@ -6,10 +6,12 @@ import "sluice/amqp"
 // initial window assumes the largest frames, so a first burst of small ones would wait a round trip for the window to adapt.
 // A window that is configured, or reduced for lack of memory, stays as it is.
 func (s *Session) AllowBurst(frames int) {
-	c, limit := s.conn, s.nextIncomingID+amqp.TransferNumber(frames)
+	c := s.conn
+	limit := s.nextIncomingID + amqp.TransferNumber(frames)
 	if c.cfg.TuneWindows && s.most == 0 && !s.anyDelivery && s.state == sessionMapped &&
 		s.base() == int64(s.budget) && s.limit.Less(limit) && !s.rationed() {
-		s.limit, s.window = limit, uint32(frames)
+		s.limit = limit
+		s.window = uint32(frames)
 		s.frame = min(s.frame, s.budget/frames+1)
 		s.wantFlow()
 	}

@@ -44,7 +44,8 @@ func (s *Session) updateLimit() {
 		g.revoked -= min(g.revoked, uint32(more))
 	} else if less := s.unused() - int64(s.window); less > 0 && g.revokeDue {
 		s.limit -= amqp.TransferNumber(less)
-		g.revoked, g.pings = g.revoked+uint32(less), confirmingPings
+		g.revoked = g.revoked + uint32(less)
+		g.pings = confirmingPings
 	}
 	g.revokeDue = false
 	s.commitWindow()

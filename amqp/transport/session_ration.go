@@ -58,7 +58,8 @@ func (c *Conn) reopenWithheld() {
 	}
 	var waiting []*Session
 	c.Sessions(func(s *Session) {
-		if s.revokeIdleWindow(); s.ration.waitsSince != 0 && s.room() > s.unused() {
+		s.revokeIdleWindow()
+		if s.ration.waitsSince != 0 && s.room() > s.unused() {
 			waiting = append(waiting, s)
 		} else {
 			s.ration = ration{}
@@ -74,7 +75,8 @@ func (c *Conn) reopenWithheld() {
 		if !s.carriesStreams() {
 			s.ration.granted = s.ration.granted || due
 		} else if dueForStream {
-			s.ration.granted, dueForStream = true, false
+			s.ration.granted = true
+			dueForStream = false
 		}
 		if !s.windowWithheld() {
 			s.wantFlow()
@@ -85,7 +87,9 @@ func (c *Conn) reopenWithheld() {
 // revokeIdleWindow takes back the window that a peer sluice router leaves unused between two streamed messages.
 func (s *Session) revokeIdleWindow() {
 	if s.anyDelivery && !s.inDelivery && s.carriesStreams() && s.conn.ping.active() && s.unused() > minStreamWindow {
-		s.window, s.largest, s.grant.revokeDue = minStreamWindow, 0, true
+		s.window = minStreamWindow
+		s.largest = 0
+		s.grant.revokeDue = true
 		s.wantFlow()
 	}
 }

@@ -76,7 +76,7 @@ func (s *Session) overcommits() bool {
 // too.
 func (c *Conn) overruns() bool {
 	h := c.cfg.Holder
-	return h.Tight() && (h.Pool().Exhausted() || !c.HeedsLimits && h.Held() > h.Pool().Limit()/8*7)
+	return h.Tight() && (h.Pool().Exhausted() || (!c.HeedsLimits && h.Held() > h.Pool().Limit()/8*7))
 }
 
 // minStreamWindow is the smallest window of a stream's session, in frames.

@@ -41,10 +41,12 @@ type streaming struct {
 func (e *Endpoint) countTransfer(payload int) {
 	st := &e.session.streaming
 	if e.first {
-		st.active, e.size = e.size > streamWindow, 0
+		st.active = e.size > streamWindow
+		e.size = 0
 	}
 	st.bytes += int64(payload)
-	if e.size += int64(payload) + waitingFrameCost; e.size > streamWindow {
+	e.size += int64(payload) + waitingFrameCost
+	if e.size > streamWindow {
 		st.active = true
 	}
 }
@@ -65,7 +67,9 @@ func (s *Session) streamRoom(room int64) int64 {
 	}
 	c, st, frame := s.conn, &s.streaming, s.frameCost(s.frame)
 	if st.probeEnd == 0 {
-		st.probeEnd, st.since, st.bytes = c.Now+probeTime, c.Now, 0
+		st.probeEnd = c.Now + probeTime
+		st.since = c.Now
+		st.bytes = 0
 	}
 	if c.Now >= st.probeEnd && c.rtt.lowest >= buffers.LongRTT {
 		return room
@@ -74,7 +78,8 @@ func (s *Session) streamRoom(room int64) int64 {
 		if c.rtt.lowest < buffers.LongRTT {
 			st.window = streamTrips * st.bytes * c.rtt.lowest / elapsed
 		}
-		st.since, st.bytes = c.Now, 0
+		st.since = c.Now
+		st.bytes = 0
 	}
 	return min(room, (max(st.window, streamWindow, minWindow*frame)-s.backlog)/frame)
 }

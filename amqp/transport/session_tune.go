@@ -14,13 +14,13 @@ func (c *Conn) Distant() bool { return c.RTT() >= buffers.LocalRTT }
 // That is when half has been used, or a quarter for a distant peer, which could otherwise use little more than half in a
 // round trip.
 func (c *Conn) TopUpDue(left, window int64) bool {
-	return 2*left <= window || 4*left <= 3*window && c.Distant()
+	return 2*left <= window || (4*left <= 3*window && c.Distant())
 }
 
 // topUpDue is TopUpDue for the session window. A window that cannot grow because the window pool is used up is renewed in
 // small steps, so that nearly all of it is in flight.
 func (s *Session) topUpDue(left, room int64) bool {
-	return s.conn.TopUpDue(left, room) || s.tuned.Starved(s.conn.Now) && 16*left <= 15*room
+	return s.conn.TopUpDue(left, room) || (s.tuned.Starved(s.conn.Now) && 16*left <= 15*room)
 }
 
 // base is the budget without growth: less than configured where memory is short.
@@ -31,11 +31,13 @@ func (in *incoming) frameCost(size int) int64 { return int64(max(size, in.budget
 
 // tune counts the frames that links have pulled since the last call, and lets the adaptive window grow with them.
 func (s *Session) tune() {
-	c, pulled := s.conn, s.nextIncomingID-amqp.TransferNumber(s.waiting)
+	c := s.conn
+	pulled := s.nextIncomingID - amqp.TransferNumber(s.waiting)
 	n := int64(pulled.Sub(s.pulled))
 	s.pulled = pulled
 	if (s.growth > 0 || c.Distant()) && c.cfg.TuneWindows && s.state == sessionMapped {
-		cost, bounds := s.frameCost(cmp.Or(s.largest, s.frame)), buffers.WindowBounds{Min: s.base(), Irrevocable: !c.ping.active(), Pool: s.holder.Pool()}
+		cost := s.frameCost(cmp.Or(s.largest, s.frame))
+		bounds := buffers.WindowBounds{Min: s.base(), Irrevocable: !c.ping.active(), Pool: s.holder.Pool()}
 		bounds.Max = max(bounds.Min, cost*int64(s.mostFrames()))
 		s.tuned.Pass(c.Now, c.RTT(), n*cost, bounds)
 	}

@@ -30,7 +30,8 @@ func (c *OutgoingCredit) confirm(received amqp.SequenceNo) {
 // LostWith returns how many of the unconfirmed pre-settled deliveries may have been lost with conn: none if it was closed
 // while it still worked.
 func (c *OutgoingCredit) LostWith(conn *Conn) int {
-	heard, answered := conn.LastRead(), conn.ping.answered
+	heard := conn.LastRead()
+	answered := conn.ping.answered
 	switch {
 	case conn.Opened(), c.unconfirmed.lastSent < answered:
 		return 0

@@ -95,7 +95,7 @@ func (p Principal) checkRights(action Action, text string) *amqp.Error {
 }
 
 func (r *Rights) maySend(text string) bool {
-	return r.Targets.MaySend(text, r.User) || r.Alias != "" && r.Targets.MaySend(text, r.Alias)
+	return r.Targets.MaySend(text, r.User) || (r.Alias != "" && r.Targets.MaySend(text, r.Alias))
 }
 
 func (r *Rights) mayReceive(text string) bool {

@@ -20,10 +20,10 @@ func (p PeerIDs) Check(id, user string) *amqp.Error {
 	for _, entry := range p {
 		want, owner, tied := strings.Cut(entry, "=")
 		want, isPrefix := strings.CutSuffix(strings.TrimSpace(want), "*")
-		if tied && strings.TrimSpace(owner) != user || strings.Contains(want, userName) && user == Anonymous {
+		if (tied && strings.TrimSpace(owner) != user) || (strings.Contains(want, userName) && user == Anonymous) {
 			continue
 		}
-		if want = strings.ReplaceAll(want, userName, user); id == want || isPrefix && strings.HasPrefix(id, want) {
+		if want = strings.ReplaceAll(want, userName, user); id == want || (isPrefix && strings.HasPrefix(id, want)) {
 			return nil
 		}
 	}

@@ -45,7 +45,7 @@ func (n *Names) anyHead(user string, f func(head string) bool) (found bool) {
 		})
 	}
 	for _, o := range n.own {
-		found = found || user != "" && f(o.head(user))
+		found = found || (user != "" && f(o.head(user)))
 	}
 	return found
 }

@@ -37,7 +37,8 @@ func (c *Connection) MayServe(peerSends bool, route address.Pattern) bool {
 // Authorize implements containers.Authorizer. An auto-link or link route may use an address only if the peer could attach to
 // that address itself.
 func (c *Connection) Authorize(peerSends bool, text string) *amqp.Error {
-	p, action := c.principal.Load(), access.ServeSenders
+	p := c.principal.Load()
+	action := access.ServeSenders
 	if p == nil {
 		return nil
 	}

@@ -63,7 +63,7 @@ func (c *Client) subscribed(s *links.Sender) {
 		return
 	}
 	_, hidden := subscription.Parse(name.Text)
-	if a := c.router.Table.Find(name); hidden || a != nil && a.Distribution == forward.Multicast {
+	if a := c.router.Table.Find(name); hidden || (a != nil && a.Distribution == forward.Multicast) {
 		c.peer.Subscribed(s.Conn(), &c.confirmer)
 	}
 }

@@ -42,7 +42,9 @@ func (c *Client) charge(r *Request, a *forward.Address) *amqp.Error {
 
 // claim returns the cost of a link, and reports whether it counts against any quota, here or at the interior router.
 func (c *Client) claim(r *Request, a *forward.Address) (claim quota.Claim, counts bool) {
-	rt, sends, mobile := c.router, r.Role == amqp.RoleSender, address.Class(a.Key[0]) == address.Mobile
+	rt := c.router
+	sends := r.Role == amqp.RoleSender
+	mobile := address.Class(a.Key[0]) == address.Mobile
 	if rt.Quota == nil || c.peer.Private || r.Endpoint == nil { // the link of a commit has no Endpoint
 		return claim, false
 	}
@@ -63,5 +65,5 @@ func (c *Client) claim(r *Request, a *forward.Address) (claim quota.Claim, count
 	case rt.Identity.Edge:
 		return claim, mobile && !managed(a.Key[2:])
 	}
-	return claim, cost[quota.Subscriptions] > 0 || rt.Meshed && cost[quota.Addresses] > 0
+	return claim, cost[quota.Subscriptions] > 0 || (rt.Meshed && cost[quota.Addresses] > 0)
 }

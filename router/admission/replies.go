@@ -23,9 +23,9 @@ func (c *Connection) ownsReplyAddress(conn *transport.Conn, text string) (owns b
 		s.Links(func(l transport.Link) {
 			switch l := l.(type) {
 			case *links.Receiver:
-				owns = owns || l.Info().Dynamic && l.Info().Key == key
+				owns = owns || (l.Info().Dynamic && l.Info().Key == key)
 			case *links.Sender:
-				owns = owns || l.Info().Dynamic && l.Info().Key == key
+				owns = owns || (l.Info().Dynamic && l.Info().Key == key)
 			}
 		})
 	})

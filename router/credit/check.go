@@ -22,7 +22,8 @@ func (r *roster) check(now int64) {
 		return
 	}
 	for _, g := range r.dormant.byRouter {
-		if loaded(g); !g.mayBeDormant(max(now, g.askAgain)) || g.dormantCost != g.Cost {
+		loaded(g)
+		if !g.mayBeDormant(max(now, g.askAgain)) || g.dormantCost != g.Cost {
 			panic(fmt.Sprintf("BUG: a ledger is dormant: %+v", g))
 		}
 	}
@@ -35,7 +36,7 @@ func (s *Supply) check() {
 	for a := range s.ledgers.All {
 		recount.counts(a, 1)
 		timed := a.reply == replySoon || a.recall.runs() || a.missed != 0 || a.out() > 0
-		if timed && a.timerAt == 0 || (a.reply == replyAtEnd) != (a.replyAt != 0) {
+		if (timed && a.timerAt == 0) || (a.reply == replyAtEnd) != (a.replyAt != 0) {
 			panic(fmt.Sprintf("BUG: a ledger is overlooked: %+v", a))
 		}
 		if a.idle > 0 && a.out() > 0 && !a.recall.runs() && a.idleAt == 0 {

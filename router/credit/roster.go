@@ -103,7 +103,8 @@ func (r *roster) retire(now int64) {
 			return false
 		}
 		excess--
-		g.dormantCost, r.dormant.byRouter[g.router] = g.Cost, g
+		g.dormantCost = g.Cost
+		r.dormant.byRouter[g.router] = g
 		r.dormant.class(g.Cost).Put(g, &g.dormantAt, indexed.Key{-g.gave, g.asked})
 		return true
 	})

@@ -23,7 +23,8 @@ func (e *Edge) beginAutoLinks(r *admission.Request) {
 	if x.theirs != nil {
 		return
 	}
-	if x.theirs = e.Edges.Routes.EdgeConnected(e.conn.Remote().ContainerID, tenant, older); !older {
+	x.theirs = e.Edges.Routes.EdgeConnected(e.conn.Remote().ContainerID, tenant, older)
+	if !older {
 		x.unwatch = e.Edges.Routes.WatchAutoLinks(tenant, e.tracking.note)
 	}
 }

@@ -111,7 +111,8 @@ func (t *tracking) mark() {
 // resume schedules sending the tracking messages and the marker for which the link had no room. It is called under the
 // connection's lock.
 func (t *tracking) resume() {
-	if t.wake(); len(t.markers.unsent) > 0 {
+	t.wake()
+	if len(t.markers.unsent) > 0 {
 		t.conn.Post(transport.Post{To: t})
 		t.conn.Wake(nil)
 	}

@@ -38,7 +38,9 @@ func (q *broker) completeOffer(o *links.Offer, now int64) {
 	if o.Credit == 0 {
 		q.extendBusy(now, o.RTT)
 	}
-	o.Shared, o.Stored, o.Priority = true, true, brokerPriority
+	o.Shared = true
+	o.Stored = true
+	o.Priority = brokerPriority
 	if !o.Paused && now < q.busyUntil {
 		o.Available = assumedBrokerBacklog
 	}
@@ -89,7 +91,7 @@ func (c *remoteCredit) multicastDemand() (n int) {
 // fedByBroker reports whether the address gets messages from a broker: through a Stored source, or through interior routers
 // that all report a broker's backlog.
 func (c *remoteCredit) fedByBroker() bool {
-	return c.supplies() && c.supply.Stored() || c.edgeCredit() != nil && c.edges.sums.stored > 0
+	return (c.supplies() && c.supply.Stored()) || (c.edgeCredit() != nil && c.edges.sums.stored > 0)
 }
 
 // wakeBrokers makes the links of the Stored sources ask for their window again. It is called when multicastDemand has

@@ -67,7 +67,8 @@ func (c *remoteCredit) checkEdgeQueues() {
 	e := c.waits.edges
 	e.update()
 	var backlog indexed.Backlog
-	ranked, requests := 0, 0
+	ranked := 0
+	requests := 0
 	check := func(q *queue) {
 		if !q.competes() || q.stuck() {
 			return

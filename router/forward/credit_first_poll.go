@@ -41,7 +41,7 @@ func (a lockedAddress) expectReports(by *transport.Conn) {
 	default: // a standalone router
 		return
 	}
-	if a.behindWaypoint() && a.remote.knowsBroker() || h.Active.wasEmpty(a.Key, now(by)) {
+	if (a.behindWaypoint() && a.remote.knowsBroker()) || h.Active.wasEmpty(a.Key, now(by)) {
 		return
 	}
 	a.useRemote().reportsBy = now(by) + reportTimeout(rtt)

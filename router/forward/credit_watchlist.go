@@ -119,7 +119,8 @@ func (w *watchlist) forget(p *edgePeer) {
 
 // touchConcerned touches the peers whose thresholds have been reached, and the next few peers in rotation.
 func (m *edgeCredit) touchConcerned(b *backlog, now int64) {
-	c, w := m.remote, m.watch
+	c := m.remote
+	w := m.watch
 	if s := (shape{min(len(c.dests.list), 2), c.reachesPartner(&c.waits.plain)}); s != w.shape {
 		w.shape = s
 		for p := range m.all.All {
@@ -222,9 +223,11 @@ func (t *thresholds) ofProxy(p *edgePeer, own int) {
 		t.of[byBacklog] = always
 		return
 	}
-	known, left := p.knownBacklog(), int(p.dest.left())
+	known := p.knownBacklog()
+	left := int(p.dest.left())
 	t.of[byBacklog] = int64(own + max(left, 2*known) + 1)
-	t.urgent, t.urgency = int64(own+left+1), p.reported.Priority
+	t.urgent = int64(own + left + 1)
+	t.urgency = p.reported.Priority
 	if !p.reported.Stored {
 		t.of[byStored] = int64(own + 1)
 	}

@@ -46,7 +46,7 @@ func (v edgeView) routes(follows func() bool) (up, local bool) {
 		return v.unlinking || follows(), v.local
 	}
 	// The address may have lost its link since the message was looked up.
-	return v.local || v.delegated || (v.multicast || v.stranded) && !v.fallback, v.local
+	return v.local || v.delegated || ((v.multicast || v.stranded) && !v.fallback), v.local
 }
 
 // noteSent records that a message to the given address takes the route. The function inFlight counts the messages on the
@@ -55,8 +55,9 @@ func (r *defaultRoute) noteSent(to []byte, inFlight func() int64) {
 	if r.newer != nil && bytes.Equal(r.last, to) {
 		return
 	}
-	if size := len(r.newer); size == 0 || size >= minGeneration && int64(size) > inFlight() {
-		r.older, r.newer = r.newer, make(map[uint64]struct{})
+	if size := len(r.newer); size == 0 || (size >= minGeneration && int64(size) > inFlight()) {
+		r.older = r.newer
+		r.newer = make(map[uint64]struct{})
 	}
 	r.last = append(r.last[:0], to...)
 	r.newer[maphash.Bytes(nameSeed, to)] = struct{}{}
@@ -69,7 +70,8 @@ func (r *defaultRoute) carries(to []byte, inFlight func() int64) bool {
 		return false
 	}
 	if inFlight() == 0 {
-		r.older, r.newer = nil, nil
+		r.older = nil
+		r.newer = nil
 		return false
 	}
 	hash := maphash.Bytes(nameSeed, to)

@@ -28,7 +28,7 @@ func (a lockedAddress) discover(required bool) {
 		return
 	}
 	wouldMiss := a.multicasts() || a.Fallback || a.Release || a.resolves()
-	if beyond.MeshCredit() || len(beyond.Ways()) > 0 && (wouldMiss || required) {
+	if beyond.MeshCredit() || (len(beyond.Ways()) > 0 && (wouldMiss || required)) {
 		a.discoverBy.Store(now(nil) + discoveryTimeout)
 	}
 }
@@ -56,7 +56,8 @@ func (a *Address) SetDiscovered(known bool, by *transport.Conn) {
 	la := a.lock()
 	defer la.release()
 	la.dests.unlinking = false
-	if la.senders.discovered = known; known {
+	la.senders.discovered = known
+	if known {
 		la.endDiscovery(by)
 	}
 }
@@ -70,6 +71,7 @@ func (a *Address) TryUnlink(s *links.Sender) bool {
 	if la.senders.public > 0 || la.dests.passing.Load() > 0 || la.waitingMessages() > 0 || s.Load() > 0 {
 		return false
 	}
-	la.senders.discovered, la.dests.unlinking = false, true
+	la.senders.discovered = false
+	la.dests.unlinking = true
 	return true
 }

@@ -52,7 +52,8 @@ func (s *Destination) UpdateSummary(update []byte, by *transport.Conn) {
 // The filters are compiled before the address is locked. Reading s.wants without that lock is safe, because only the link's
 // connection changes it.
 func (s *Destination) replicate(apply func(*summary.Replica, []byte, int), encoded []byte, by *transport.Conn) {
-	c, before := s.summaryCondition(), s.replicaBytes()
+	c := s.summaryCondition()
+	before := s.replicaBytes()
 	apply(&c.summary.replica, encoded, s.maxCompiled(before))
 	parts, complete := c.summary.replica.Parts()
 	s.address.mu.Lock()
@@ -138,7 +139,8 @@ func (s *Destination) setAlternatives(c *condition, parts []*summary.Compiled, c
 // empty, it clears x without calling report.
 func (x *alternatives) set(parts []*summary.Compiled, complete bool, report func(f *filter.Filter, n int)) {
 	if len(parts) == 0 {
-		x.parts, x.uses = nil, nil
+		x.parts = nil
+		x.uses = nil
 		return
 	}
 	if x.uses == nil {
@@ -184,7 +186,7 @@ func (x *alternatives) count(f *filter.Filter, n int, report func(*filter.Filter
 
 // isUnfiltered reports whether s has no condition, or has a summary without any parts in use.
 func (s *Destination) isUnfiltered() bool {
-	return s.wants == nil || s.wants.summary != nil && len(s.wants.summary.parts) == 0
+	return s.wants == nil || (s.wants.summary != nil && len(s.wants.summary.parts) == 0)
 }
 
 // filters iterates over the filters of s: that of a receiver, or the alternatives of a summary. It may yield the nil filter.

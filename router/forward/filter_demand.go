@@ -53,12 +53,14 @@ func (x *filterDemand) count(f *filter.Filter, public bool, n int) (changed bool
 	key := demandKey(f)
 	before := x.uses[key]
 	u := before
-	if u.all += n; public {
+	u.all += n
+	if public {
 		u.public += n
 	}
 	// For edge links, the second use of a filter matters too: if the first use is on an edge connection, the summary for
 	// that connection includes the filter only while there is another use.
-	forEdges, forMesh := min(before.all, u.all) < 2, (before.public == 0) != (u.public == 0)
+	forEdges := min(before.all, u.all) < 2
+	forMesh := (before.public == 0) != (u.public == 0)
 	inParts := key != keyEverything && key != keyUsesTime
 	if inParts && forEdges {
 		u.part = updatePart(&x.all, u.part, key, u.all)
@@ -66,7 +68,8 @@ func (x *filterDemand) count(f *filter.Filter, public bool, n int) (changed bool
 	if inParts && forMesh {
 		u.publicPart = updatePart(&x.public, u.publicPart, key, u.public)
 	}
-	if x.uses[key] = u; u.all == 0 {
+	x.uses[key] = u
+	if u.all == 0 {
 		delete(x.uses, key)
 	}
 	return forEdges || forMesh
@@ -110,7 +113,7 @@ func (x *filterDemand) scanFor(scan *summary.Scan, side *links.Side) {
 	own := x.bySide[side]
 	wanted := func(key string) bool {
 		uses := x.uses[key].all
-		return uses > 1 || uses == 1 && (own == nil || !own.asksFor(key))
+		return uses > 1 || (uses == 1 && (own == nil || !own.asksFor(key)))
 	}
 	scanSpecialKeys(scan, wanted)
 	scan.Include(&x.all, wanted)

@@ -80,7 +80,7 @@ func (p *destinations) unindexFilters(dest *Destination) (changed bool) {
 // filtersChanged completes a change of the index. It notifies other routers if their summaries may have changed, which the
 // argument summary indicates, and discards the selection if no destination has a condition any more.
 func (a lockedAddress) filtersChanged(summary bool, by *transport.Conn) {
-	if summary || a.dests.selection == nil && len(a.dests.list) <= plainForAll {
+	if summary || (a.dests.selection == nil && len(a.dests.list) <= plainForAll) {
 		a.summaryChanged(by)
 	}
 	if a.dests.selection != nil && a.dests.selection.filtered.Len()+a.dests.selection.slow.Len() == 0 {
@@ -93,7 +93,8 @@ func (a lockedAddress) filtersChanged(summary bool, by *transport.Conn) {
 
 func (x *selection) add(dest *Destination) (changed bool) {
 	if c := dest.wants; c != nil {
-		c.since, c.matched = x.evaluated, 0
+		c.since = x.evaluated
+		c.matched = 0
 	}
 	return x.countAll(dest, 1)
 }

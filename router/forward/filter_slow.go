@@ -60,7 +60,7 @@ func (b *filterBacklog) hasSlow() bool {
 		return false
 	}
 	a := b.a.held()
-	return a.subscriber().isSlow() || a.dests.selection != nil && a.dests.selection.slowDests != nil
+	return a.subscriber().isSlow() || (a.dests.selection != nil && a.dests.selection.slowDests != nil)
 }
 
 // owner returns the connection that is charged for the filters of s: that of its link, or the first connection to its next
@@ -132,14 +132,16 @@ func (b *filterBacklog) sweep(now int64) {
 	if b == nil {
 		return
 	}
-	a, u := b.a.held(), &b.usage
+	a := b.a.held()
+	u := &b.usage
 	if a.subscriber().countSkipped() {
 		u.skippedAt = now
 	}
 	if b.len() > 0 && u.busySince == 0 {
 		u.busySince = now
 	}
-	timeout, users := cmp.Or(a.Patience, backlogTimeout), b.measure()
+	timeout := cmp.Or(a.Patience, backlogTimeout)
+	users := b.measure()
 	if u.lag.measure(timeout, now, b.done, b.len()) {
 		b.slowDown(users, timeout)
 		u.skippedAt = now
@@ -192,7 +194,8 @@ func (u *filterUsers) heaviestFirst() []filterUser {
 // users could evaluate the waiting messages in a quarter of the timeout, and account for at most half of all steps. It never
 // takes a user that needs no more than freeSteps for each message.
 func heavyUsers(users []filterUser, decided, waiting int, took, timeout int64) map[*transport.Conn]filterUser {
-	messages, steps := float64(max(decided, 1)), 0.0
+	messages := float64(max(decided, 1))
+	steps := 0.0
 	for _, user := range users {
 		steps += user.steps
 	}
@@ -218,7 +221,8 @@ func (b *filterBacklog) measure() []filterUser {
 	x.filtered.TakeSteps(all.add)
 	users := all.heaviestFirst()
 	if len(users) > 0 && !b.hasSlow() {
-		b.usage.heaviest, b.usage.owners = users[0].dest, len(users)
+		b.usage.heaviest = users[0].dest
+		b.usage.owners = len(users)
 	}
 	return users
 }
@@ -227,7 +231,8 @@ func (b *filterBacklog) measure() []filterUser {
 // address has a slow-receiver timeout, or the skippable filters of the heaviest users of a multicast address. The filters of
 // a reply address are never marked.
 func (b *filterBacklog) slowDown(users []filterUser, timeout int64) {
-	a, u := b.a.held(), &b.usage
+	a := b.a.held()
+	u := &b.usage
 	if a.subscriber().hasSharedFilter() {
 		a.subscriber().setSlow(a.Patience > 0)
 		return
@@ -350,11 +355,13 @@ func (s *subscriber) countSkipped() bool {
 	if !s.isSlow() {
 		return false
 	}
-	t, n := s.a.topic, uint64(0)
+	t := s.a.topic
+	n := uint64(0)
 	t.mu.Lock()
 	if s.group != nil && s.filter.Load() != nil {
 		n = s.group.skipped.Load() - s.skippedBefore
-		s.skippedBefore, s.evaluated = s.skippedBefore+n, s.evaluated-n
+		s.skippedBefore = s.skippedBefore + n
+		s.evaluated = s.evaluated - n
 	}
 	t.mu.Unlock()
 	s.lag.missed += n
@@ -381,7 +388,7 @@ func (a *Address) FilterBacklog(now int64) (f FilterBacklog, is bool) {
 	la := a.lock()
 	defer la.release()
 	b := la.backlog()
-	if b == nil || !b.hasSlow() && (b.usage.busySince == 0 || now-b.usage.busySince < backlogTimeout) {
+	if b == nil || (!b.hasSlow() && (b.usage.busySince == 0 || now-b.usage.busySince < backlogTimeout)) {
 		return f, false
 	}
 	dest := b.culprit()
@@ -390,6 +397,6 @@ func (a *Address) FilterBacklog(now int64) (f FilterBacklog, is bool) {
 	}
 	return FilterBacklog{
 		Owner: dest.owner(), Remote: !dest.isClient(), Others: max(b.usage.owners-1, 0),
-		Skipped: la.subscriber().isSlow() || dest.wants != nil && dest.wants.slow, Summary: la.multicasts() && !dest.isClient(),
+		Skipped: la.subscriber().isSlow() || (dest.wants != nil && dest.wants.slow), Summary: la.multicasts() && !dest.isClient(),
 	}, true
 }

@@ -65,7 +65,8 @@ func (a *Address) SummaryFor(r *links.Receiver, maxBytes int) []byte {
 func (a *Address) SummaryFeed(r *links.Receiver) links.SummaryFeed {
 	tracker := new(summary.Tracker)
 	return func(maxBytes, budget int) (update []byte, told int, more bool) {
-		scan, side := tracker.Scan(min(budget, summary.MaxBytes)), r.Peer().Side
+		scan := tracker.Scan(min(budget, summary.MaxBytes))
+		side := r.Peer().Side
 		var groups []*group
 		if a.isTopic() && isDemandDriven(r) {
 			groups = a.topic.groups(nil, a.topic.name)
@@ -104,7 +105,7 @@ const plainForAll = 2
 
 // hasSummary reports whether edge links may have been sent a summary with filters for the address.
 func (a lockedAddress) hasSummary() bool {
-	return a.multicasts() && a.dests.selection != nil || a.isTopic() && a.topic.summarized || a.subscriber().announcesFilter()
+	return (a.multicasts() && a.dests.selection != nil) || (a.isTopic() && a.topic.summarized) || a.subscriber().announcesFilter()
 }
 
 // summaryChanged notifies the edge links and the mesh that the summary may have changed. For a wildcard subscription, it
@@ -127,7 +128,7 @@ func (a lockedAddress) summaryChanged(by *transport.Conn) {
 // sendSummary makes the incoming link r send its current summary, if its peer applies summaries and there may be one to
 // send.
 func (a lockedAddress) sendSummary(r *links.Receiver, by *transport.Conn) {
-	if r.TakesSummary() && (a.hasSummary() || r.Peer().FilterParts && a.topic.subscribed(r.Peer().Side)) {
+	if r.TakesSummary() && (a.hasSummary() || (r.Peer().FilterParts && a.topic.subscribed(r.Peer().Side))) {
 		r.SummaryChanged(by)
 	}
 }

@@ -67,7 +67,8 @@ var dispatcherPool = sync.Pool{New: func() any {
 // newDispatcher returns a dispatcher for messages of the incoming link r, whose target is from. The caller must call close.
 func newDispatcher(r *links.Receiver, from origin) *dispatcher {
 	p := dispatcherPool.Get().(*dispatcher)
-	p.r, p.origin = r, from
+	p.r = r
+	p.origin = from
 	return p
 }
 
@@ -77,7 +78,10 @@ func (p *dispatcher) close() {
 	p.forgetTopic()
 	clear(p.targets)
 	p.names.reset()
-	p.r, p.origin, p.resumedBacklog, p.sorts = nil, nil, nil, false
+	p.r = nil
+	p.origin = nil
+	p.resumedBacklog = nil
+	p.sorts = false
 	dispatcherPool.Put(p)
 }
 
@@ -166,7 +170,8 @@ func (p *dispatcher) publishOrAdd(a *Address, batch []*links.Delivery) {
 // add collects a delivery, or a share of a forked delivery, whose final address is a.
 func (p *dispatcher) add(a *Address, d *links.Delivery) {
 	c := p.batchFor(a)
-	c.batch, c.mergeable = append(c.batch, d), false
+	c.batch = append(c.batch, d)
+	c.mergeable = false
 }
 
 // merge collects messages of an anonymous link that are addressed to a. Unlike add, it merges similar consecutive messages
@@ -175,7 +180,8 @@ func (p *dispatcher) merge(a *Address, batch []*links.Delivery) {
 	c := p.batchFor(a)
 	for _, d := range batch {
 		if !c.mergeable || !c.batch[len(c.batch)-1].Merge(d) {
-			c.batch, c.mergeable = append(c.batch, d), true
+			c.batch = append(c.batch, d)
+			c.mergeable = true
 		}
 	}
 }
@@ -189,7 +195,8 @@ func (p *dispatcher) batchFor(a *Address) *addressBatch {
 	if !ok {
 		i = len(p.addressBatches)
 		p.addressBatches = slices.Grow(p.addressBatches, 1)[:i+1] // reuses the element's slice from an earlier batch
-		p.addressBatches[i].to, p.byAddress[a] = a, i
+		p.addressBatches[i].to = a
+		p.byAddress[a] = i
 	}
 	return &p.addressBatches[i]
 }

@@ -55,12 +55,15 @@ func (c *nameCache) find(name []byte, phase byte) *resolvedName {
 func (c *nameCache) setMatch(e *resolvedName, topic string, subscribers []*subscriber) {
 	if start := len(c.subscribers); start+len(subscribers) <= maxCachedSubscribers {
 		c.subscribers = append(c.subscribers, subscribers...)
-		e.topic, e.subscribers = topic, c.subscribers[start:]
+		e.topic = topic
+		e.subscribers = c.subscribers[start:]
 	}
 }
 
 func (c *nameCache) reset() {
 	clear(c.entries)
 	clear(c.subscribers)
-	c.entries, c.text, c.subscribers = c.entries[:0], c.text[:0], c.subscribers[:0]
+	c.entries = c.entries[:0]
+	c.text = c.text[:0]
+	c.subscribers = c.subscribers[:0]
 }

@@ -56,7 +56,9 @@ func (n *Anonymous) postpone(r *links.Receiver, batch []*links.Delivery, paused 
 		return false
 	}
 	if q.queue.Drops == nil {
-		q.queue.Address, q.queue.Reason, q.queue.Drops = name, pending.Reconfiguration, n.Stats
+		q.queue.Address = name
+		q.queue.Reason = pending.Reconfiguration
+		q.queue.Drops = n.Stats
 	}
 	q.queue.Add(n, batch...)
 	return true

@@ -23,10 +23,12 @@ func (a *Address) StalledReceivers(before, upstream int64, f func(c *transport.C
 		f(c, bytes+upstream)
 		upstream = 0
 	}
-	common, commonOld := upstream, false
+	common := upstream
+	commonOld := false
 	for q := range la.waits.queues {
 		bytes, old := q.backlog(before)
-		common, commonOld = common+bytes, commonOld || old
+		common = common + bytes
+		commonOld = commonOld || old
 	}
 	for _, dest := range la.dests.list {
 		link := dest.Link()

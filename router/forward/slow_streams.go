@@ -26,7 +26,8 @@ const noticeLifetime = int64(1250 * time.Millisecond)
 // sweepStreaming updates s.busy, repeats the notice to other routers, and reports whether a worker at any router is occupied
 // by a streamed message. clients lists the local workers that are in the middle of one.
 func (s *subscriber) sweepStreaming(now int64, clients []*Destination) bool {
-	a, relayed := s.a.held(), false
+	a := s.a.held()
+	relayed := false
 	s.busy.here = slices.ContainsFunc(clients, func(w *Destination) bool { return !w.lag.isSkipped() })
 	for _, w := range a.dests.list {
 		if a.senders.streamed && w.Streaming() {

@@ -44,7 +44,8 @@ func (m *smallMap[K, V]) set(key K, value V) {
 	case m.many != nil:
 		m.many[key] = value
 	case m.len() == 0, m.key == key:
-		m.key, m.value = key, value
+		m.key = key
+		m.value = value
 	default:
 		*m = smallMap[K, V]{many: map[K]V{m.key: m.value, key: value}}
 	}

@@ -33,7 +33,8 @@ func (a *Address) Backlogs() (list []Backlog) {
 
 // backlog returns the snapshot for s. The caller holds the lock of the address.
 func (s *Destination) backlog() Backlog {
-	a, next := s.address.held(), s.queue
+	a := s.address.held()
+	next := s.queue
 	b := Backlog{Link: s.Link(), Waiting: s.queue.len(), Unsettled: int(int32(s.Load())), Done: s.Done()}
 	if !a.multicasts() { // competing receivers share one backlog
 		b.Waiting = int(a.waits.count)

@@ -92,7 +92,8 @@ func (a *Address) Traffic() traffic.Counts {
 	c.FromClients = s.Ingress.Load() - others + p.viaEdge.Load()
 	a.mu.Lock()
 	defer a.release()
-	c.ToClients, c.ToBrokers = p.toClients, p.toBrokers
+	c.ToClients = p.toClients
+	c.ToBrokers = p.toBrokers
 	if !a.isTopic() {
 		c.FromClients -= min(p.passedUp.Load(), c.FromClients)
 	}

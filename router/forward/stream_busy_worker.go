@@ -26,7 +26,8 @@ func (anycast) sweepStreams(a lockedAddress) (changed bool, blocked []*links.Sen
 	}
 	contested := a.contested(nil)
 	for _, dest := range a.dests.list {
-		was, sweeps := dest.occupied(), uint8(0)
+		was := dest.occupied()
+		sweeps := uint8(0)
 		if contested && dest.isClient() && dest.AwaitComplete() {
 			sweeps = min(dest.midStream+1, occupiedSweeps)
 		}
@@ -70,7 +71,7 @@ func (a lockedAddress) contested(q *queue) bool {
 		shared = q.source != nil && q.source.counted.shared
 	}
 	return shared ||
-		len(a.dests.list) > 1 && slices.ContainsFunc(a.dests.list, (*Destination).isRouter)
+		(len(a.dests.list) > 1 && slices.ContainsFunc(a.dests.list, (*Destination).isRouter))
 }
 
 // isRouter reports whether s leads to another router: over an edge connection, through a next hop, or to a peer router.

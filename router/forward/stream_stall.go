@@ -22,7 +22,7 @@ import (
 func (a lockedAddress) uploading() bool {
 	if a.senders.streamed {
 		a.senders.streamed = a.waits.count > 0 || a.streams != nil ||
-			a.replies != nil && len(a.replies.uploads) > 0 || slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return d.Load() > 0 })
+			(a.replies != nil && len(a.replies.uploads) > 0) || slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return d.Load() > 0 })
 	}
 	return a.senders.streamed
 }
@@ -106,12 +106,14 @@ func (a *Address) reportAbort(u links.Upload) {
 // worker, and discards x when it is empty. It is called under no lock.
 func (a *Address) sweepStreams(x *streams, now int64) {
 	la := a.lock()
-	list, blocks, timeout := slices.Collect(maps.Values(x.uploads)), la.blocksOthers(), la.StallTimeout
+	list := slices.Collect(maps.Values(x.uploads))
+	blocks := la.blocksOthers()
+	timeout := la.StallTimeout
 	la.release()
 	var ended, stranded []*upload
 	for _, u := range list {
 		u.From.Conn().Do(func(*transport.Conn) {
-			if timeout := u.StallTimeout(timeout); timeout > 0 && (u.Expire(now, timeout) || blocks && u.AbortIfStalled(now, timeout)) {
+			if timeout := u.StallTimeout(timeout); timeout > 0 && (u.Expire(now, timeout) || (blocks && u.AbortIfStalled(now, timeout))) {
 				a.reportAbort(u.Upload)
 			}
 			if !u.Active() {

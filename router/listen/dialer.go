@@ -98,7 +98,8 @@ func (h handshake) runWithTimeout(ctx context.Context, socket net.Conn, p *Peer)
 }
 
 func (d Dialer) handshakes(address string) (list []handshake) {
-	defaultPort, subprotocol := ":80", "amqp"
+	defaultPort := ":80"
+	subprotocol := "amqp"
 	if d.TunnelTLS != nil {
 		subprotocol = websocket.Tunnel
 	}

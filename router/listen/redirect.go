@@ -54,7 +54,8 @@ func redirectTarget(info []byte) (to Place, plain, ok bool) {
 func (c *Connector) redirected(to *Place) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.target = to; to != nil {
+	c.target = to
+	if to != nil {
 		c.status.State = "CONNECTING"
 	}
 }

@@ -87,7 +87,7 @@ func (cs *Claims) dismiss(c *claim, e *end) {
 func (e *end) claimName() bool {
 	q := &e.relay.request
 	// On a connection of the client's own, the broker decides about a takeover.
-	if q.Conflict == Rename || q.Conflict == Replace && e.relay.dedicated {
+	if q.Conflict == Rename || (q.Conflict == Replace && e.relay.dedicated) {
 		return true
 	}
 	key := claimKey{e.conn, q.Forward.Name, q.Forward.Role, e.tenant()}

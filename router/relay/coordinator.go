@@ -66,7 +66,8 @@ func (c *coordinator) meet(a *frames.Attach) {
 	a.OfferedCapabilities = slices.DeleteFunc(a.OfferedCapabilities, func(s amqp.Symbol) bool {
 		return strings.HasPrefix(string(s), wire.CapOrdered)
 	})
-	if a.OfferedCapabilities = c.exchangeToken(a.OfferedCapabilities); r.request.FromRouter {
+	a.OfferedCapabilities = c.exchangeToken(a.OfferedCapabilities)
+	if r.request.FromRouter {
 		ordered := amqp.Symbol(wire.CapOrdered + r.near.conn.Config().ContainerID)
 		a.OfferedCapabilities = append(a.OfferedCapabilities, ordered)
 	}
@@ -135,7 +136,8 @@ func (c *coordinator) admit(f *frame) *amqp.Error {
 	}
 	q := &request{coordinator: c}
 	if asked.Discharge {
-		if q.txn = ts.find(asked.ID, c.relay); q.txn == nil || q.txn.coordinator != c || q.txn.discharged {
+		q.txn = ts.find(asked.ID, c.relay)
+		if q.txn == nil || q.txn.coordinator != c || q.txn.discharged {
 			return errUnknownID()
 		}
 		q.txn.retired = asked.Retired
@@ -213,8 +215,10 @@ func (q *request) waits() bool {
 // decide is called by the far end just before it writes f. It turns a commit into a rollback if the transaction has failed.
 // It also encodes the discharge again if the transaction has moved, or has outcomes with tickets.
 func (q *request) decide(f *frame) {
-	t, c := q.txn, q.coordinator
-	if c.used = true; t == nil {
+	t := q.txn
+	c := q.coordinator
+	c.used = true
+	if t == nil {
 		return
 	}
 	t.over.Store(true)
@@ -283,7 +287,8 @@ func (c *coordinator) declared(q *request, answer messaging.DeliveryState) {
 		}
 		return
 	}
-	t, ts := &txn{id: id, brokerID: id, coordinator: c}, c.relay.request.Transactions
+	t := &txn{id: id, brokerID: id, coordinator: c}
+	ts := c.relay.request.Transactions
 	c.declares++
 	t.ticket = transaction.Ticket{Token: c.tickets.token, Number: c.declares, ID: id}
 	t.pending.Store(1)
@@ -384,7 +389,8 @@ func (c *coordinator) EndBatch() {
 			c.rollBack(t)
 		}
 	}
-	if c.closeIfIdle(); c.phase == abandoned {
+	c.closeIfIdle()
+	if c.phase == abandoned {
 		c.deadline.Set(c.relay.near.conn, outcomeTimeout, c.stopWaiting)
 	}
 }

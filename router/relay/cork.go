@@ -41,7 +41,9 @@ func (k *cork) holds(r *Receiver) bool {
 			return false
 		}
 		if t := f.posting.txn; t != k.txn {
-			k.txn, k.messages, k.prompt = t, 0, corkAfter
+			k.txn = t
+			k.messages = 0
+			k.prompt = corkAfter
 		}
 		if f.first {
 			k.messages++
@@ -81,7 +83,8 @@ func (r *Receiver) uncork() {
 // flush notifies the Sender of the queued frames now.
 func (r *Receiver) flush() {
 	k := &r.cork
-	k.frames, k.bytes = 0, 0
+	k.frames = 0
+	k.bytes = 0
 	k.deadline.Stop()
 	r.tell(postFrames)
 }

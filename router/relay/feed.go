@@ -21,7 +21,8 @@ func NewFeed(q Request, s *links.Sender) *Feed {
 	f := &Feed{sender: s}
 	r := &f.relay
 	r.request = q
-	r.near, r.far = &r.in.end, &r.out.end
+	r.near = &r.in.end
+	r.far = &r.out.end
 	*r.near = end{relay: r, other: r.far, post: (*feedNear)(f), conn: q.Endpoint.Conn()}
 	*r.far = end{relay: r, other: r.near, post: (*feedFar)(f), link: s}
 	w := &links.Watch{

@@ -28,7 +28,7 @@ func (r *Relay) Movable() bool {
 		return false
 	}
 	t := c.only()
-	return t == nil || !t.used && t.record.Retired() == 0
+	return t == nil || (!t.used && t.record.Retired() == 0)
 }
 
 // only returns the open transaction of a movable coordinator; nil for none.
@@ -67,7 +67,8 @@ func (m *move) answered(l transport.Link, _ *frames.Attach, refusal *amqp.Error)
 
 // finish lets the new relay take over, if that is still possible. Fresh is the transaction that its broker has declared, or nil.
 func (m *move) finish(fresh *txn) {
-	from, to := m.from.relay, m.to.relay
+	from := m.from.relay
+	to := m.to.relay
 	m.to.move = nil
 	old := m.from.only()
 	if !from.Movable() || (old == nil) != (fresh == nil) || m.to.phase != serving || !m.wanted() {
@@ -84,7 +85,8 @@ func (m *move) finish(fresh *txn) {
 		fresh.record.SetTicket(fresh.ticket)
 		ts.add(fresh)
 	}
-	to.in.credit, to.in.window = from.in.credit, 0
+	to.in.credit = from.in.credit
+	to.in.window = 0
 	m.to.postponed, m.from.postponed = m.from.postponed, nil
 	to.in.ep.Replace(&to.in)
 	to.in.refill()
@@ -124,7 +126,8 @@ func (c *coordinator) postpones(f frame) bool {
 
 // resume handles the postponed requests.
 func (c *coordinator) resume() {
-	r, postponed := &c.relay.in, c.postponed
+	r := &c.relay.in
+	postponed := c.postponed
 	c.postponed = nil
 	for _, f := range postponed {
 		if r.state == ended {

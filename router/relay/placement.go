@@ -9,7 +9,8 @@ import (
 // place finds the connection for the far end, which may have to be dialed first. Like placed, it
 // runs under the lock of the near end.
 func (r *Relay) place() {
-	q, near := &r.request, r.near
+	q := &r.request
+	near := r.near
 	if q.Pool == nil {
 		r.far.conn = q.To
 		near.tell(postAttach)
@@ -60,5 +61,5 @@ func (e *end) disconnects() bool {
 	}
 	q := &e.relay.request
 	retries := e.state == waiting && q.Shared == nil // package routes retries such an attach (retry.go)
-	return (e.relay.dedicated || e.conn.Quirks().NeedsReconnect && !retries) && q.Client.Close()
+	return (e.relay.dedicated || (e.conn.Quirks().NeedsReconnect && !retries)) && q.Client.Close()
 }

@@ -16,7 +16,8 @@ const flowOverhead = 64
 
 // passProperties posts a copy of a flow's properties to the other end.
 func (e *end) passProperties(encoded []byte) {
-	owned, to := bytes.Clone(encoded), e.other
+	owned := bytes.Clone(encoded)
+	to := e.other
 	to.conn.PostFunc(e.conn, func() { to.takeProperties(owned) })
 }
 

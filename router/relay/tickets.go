@@ -51,7 +51,8 @@ func (e enlister) Enlist(ticket []byte, link *transport.Endpoint, n int) (messag
 	if !open {
 		return messaging.DeliveryState{}, false
 	}
-	if joined.count += uint64(n); !slices.Contains(joined.links, link) {
+	joined.count += uint64(n)
+	if !slices.Contains(joined.links, link) {
 		joined.links = append(joined.links, link)
 	}
 	c.tickets.redeemed[parsed] = joined
@@ -64,7 +65,8 @@ func (e enlister) Enlist(ticket []byte, link *transport.Endpoint, n int) (messag
 // exchangeToken takes the token from the offered capabilities of the next hop, or makes one if that is the broker. It
 // returns the capabilities that the near end offers, which include the token only if the near peer is a router.
 func (c *coordinator) exchangeToken(offered []amqp.Symbol) []amqp.Symbol {
-	r, k := c.relay, &c.tickets
+	r := c.relay
+	k := &c.tickets
 	isToken := func(s amqp.Symbol) bool { return strings.HasPrefix(string(s), wire.CapToken) }
 	switch i := slices.IndexFunc(offered, isToken); {
 	case r.far.toRouter():
@@ -72,13 +74,15 @@ func (c *coordinator) exchangeToken(offered []amqp.Symbol) []amqp.Symbol {
 			k.token = string(offered[i][len(wire.CapToken):])
 		}
 	case !r.dedicated: // a client's own connection has no auto-links
-		k.token, k.redeemed = rand.Text()[:transaction.TokenSize], make(map[transaction.Ticket]redeemed)
+		k.token = rand.Text()[:transaction.TokenSize]
+		k.redeemed = make(map[transaction.Ticket]redeemed)
 		if r.far.conn.Enlister == nil {
 			r.far.conn.Enlister = enlister{}
 		}
 		r.far.conn.Enlister.(enlister)[k.token] = c
 	}
-	if offered = slices.DeleteFunc(offered, isToken); k.token != "" && r.request.FromRouter {
+	offered = slices.DeleteFunc(offered, isToken)
+	if k.token != "" && r.request.FromRouter {
 		offered = append(offered, amqp.Symbol(wire.CapToken+k.token))
 	}
 	return offered

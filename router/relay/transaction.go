@@ -91,7 +91,8 @@ func (ts *Transactions) add(t *txn) {
 }
 
 func (ts *Transactions) remove(t *txn) {
-	if ts.open[t.id] = slices.DeleteFunc(ts.open[t.id], func(o *txn) bool { return o == t }); len(ts.open[t.id]) == 0 {
+	ts.open[t.id] = slices.DeleteFunc(ts.open[t.id], func(o *txn) bool { return o == t })
+	if len(ts.open[t.id]) == 0 {
 		delete(ts.open, t.id)
 	}
 }

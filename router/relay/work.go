@@ -84,7 +84,7 @@ func (s *Sender) skips(f *frame) bool {
 	if p == nil {
 		return false
 	}
-	if f.first && !s.cut && (p.txn.over.Load() || p.txn.doomed() && s.credit.Left() <= 0) {
+	if f.first && !s.cut && (p.txn.over.Load() || (p.txn.doomed() && s.credit.Left() <= 0)) {
 		p.skipped = true
 	}
 	return p.skipped
@@ -151,7 +151,8 @@ func (s *Sender) stopAwaiting(p *posting) {
 	}
 	p.awaited = false
 	p.finish(s.conn)
-	if s.postings.awaited--; s.state == finishing {
+	s.postings.awaited--
+	if s.state == finishing {
 		s.limitFinish()
 		s.Session().Ready(s.ep)
 	}

@@ -23,7 +23,8 @@ func (t *Table) announce(d Direction, pattern address.Pattern, p *place) {
 	if served == p.announced {
 		return
 	}
-	if p.announced = served; t.Announce != nil {
+	p.announced = served
+	if t.Announce != nil {
 		t.Announce(p.key, served)
 	}
 }

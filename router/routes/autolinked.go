@@ -60,7 +60,8 @@ func (t *Table) SetAutoLinked(text string, has bool) {
 func (t *Table) SetTellsAutoLinks(router string, does bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if delete(t.autoLinks.telling, router); does {
+	delete(t.autoLinks.telling, router)
+	if does {
 		put(&t.autoLinks.telling, router, struct{}{})
 		t.setClaim(claimant{olderRouter, router}, anyAddress, false)
 	}
@@ -80,7 +81,8 @@ func (t *Table) findOlderRouters(now time.Time) {
 		if !known {
 			since = now
 		}
-		if put(&t.autoLinks.silentSince, router, since); now.Sub(since) >= announceTimeout {
+		put(&t.autoLinks.silentSince, router, since)
+		if now.Sub(since) >= announceTimeout {
 			t.setClaim(claimant{olderRouter, router}, anyAddress, true)
 		}
 	}
@@ -141,7 +143,7 @@ func (t *Table) WatchAutoLinks(tenant string, notify func(key string, has bool))
 
 // tellsOverEdge reports whether an address with these claims is announced over edge connections. An edge router does not
 // send back the claims that it has learned from its uplink.
-func (t *Table) tellsOverEdge(n claimCount) bool { return n.near > 0 || n.all > 0 && !t.Self.Edge }
+func (t *Table) tellsOverEdge(n claimCount) bool { return n.near > 0 || (n.all > 0 && !t.Self.Edge) }
 
 // publishAutoLink notifies other interior routers, the watchers and AutoLinkChanged, as far as a change of the claims for an
 // address affects them.
@@ -172,7 +174,8 @@ func (t *Table) EdgeConnected(id, tenant string, older bool) *EdgeAutoLinks {
 	e := &EdgeAutoLinks{t, claimant{edgeRouter, tenant + id}, tenant}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.autoLinks.connect(e.by, 1); older {
+	t.autoLinks.connect(e.by, 1)
+	if older {
 		t.setClaim(e.by, tenant, true)
 	}
 	return e
@@ -182,7 +185,7 @@ func (t *Table) EdgeConnected(id, tenant string, older bool) *EdgeAutoLinks {
 // receive. If a claim exceeds the size limits, the edge router claims its whole tenant instead, like an older router.
 func (e *EdgeAutoLinks) Learn(key string, has bool, mayReceive func(text string) bool) {
 	text, is := parseAutoLinkKey(key)
-	if !is || standsForMany(text) || has && !mayReceive(text) {
+	if !is || standsForMany(text) || (has && !mayReceive(text)) {
 		return
 	}
 	t := e.table

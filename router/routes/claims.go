@@ -90,7 +90,7 @@ func (l *autoLinks) fits(by claimant, text string) bool {
 		return l.bytes < maxClaimBytes && len(text) <= maxClaimText
 	}
 	_, repeats := list.texts[text]
-	return repeats || l.bytes < maxClaimBytes && list.bytes < maxEdgeClaimBytes
+	return repeats || (l.bytes < maxClaimBytes && list.bytes < maxEdgeClaimBytes)
 }
 
 // setClaim confirms a claim, or forgets it.
@@ -105,11 +105,13 @@ func (t *Table) setClaim(by claimant, text string, has bool) {
 		return
 	}
 	n := -1
-	if delete(list.texts, text); has {
+	delete(list.texts, text)
+	if has {
 		n = 1
 		put(&list.texts, text, struct{}{})
 	}
-	if put(&l.lists, by, list); len(list.texts) == 0 {
+	put(&l.lists, by, list)
+	if len(list.texts) == 0 {
 		delete(l.lists, by)
 	}
 	list.bytes += n * (claimBytes + len(text))
@@ -120,7 +122,8 @@ func (t *Table) setClaim(by claimant, text string, has bool) {
 
 func (l *autoLinks) count(text string, n int, near bool) claimCount {
 	c := l.counts[text]
-	if c.all += n; near {
+	c.all += n
+	if near {
 		c.near += n
 	}
 	if c.all > 0 {
@@ -147,7 +150,8 @@ func (l *autoLinks) doubt(by claimant, text string) {
 // has been replaced leaves the claims as they are.
 func (l *autoLinks) connect(by claimant, n int) {
 	left := l.connections[by] + n
-	if put(&l.connections, by, left); left <= 0 {
+	put(&l.connections, by, left)
+	if left <= 0 {
 		delete(l.connections, by)
 	}
 	if list := l.lists[by]; list != nil && (n > 0 || left <= 0) {
@@ -163,8 +167,10 @@ func (t *Table) SweepAutoLinks(now time.Time) {
 	defer t.mu.Unlock()
 	t.findOlderRouters(now)
 	for by, list := range t.autoLinks.lists {
-		was, timeout := list.reachable, absentTimeout
-		if list.reachable = t.reaches(by); list.reachable {
+		was := list.reachable
+		timeout := absentTimeout
+		list.reachable = t.reaches(by)
+		if list.reachable {
 			timeout = repeatTimeout
 		}
 		for text, since := range list.doubted {

@@ -19,7 +19,9 @@ func (t *Table) Coordinated() bool {
 
 // noteCoordinator brings Coordinated up to date after a change of p. It is called under the table's lock.
 func (t *Table) noteCoordinator(p *place) {
-	c, here, idle := &t.coordinator, false, false
+	c := &t.coordinator
+	here := false
+	idle := false
 	if p.key == wire.KeyIdleCoordinator {
 		c.elsewhere.Store(true)
 	}
@@ -30,7 +32,8 @@ func (t *Table) noteCoordinator(p *place) {
 			c.elsewhere.Store(true)
 		}
 	}
-	if c.here.Store(here); idle != c.announced && t.Announce != nil {
+	c.here.Store(here)
+	if idle != c.announced && t.Announce != nil {
 		c.announced = idle
 		t.Announce(wire.KeyIdleCoordinator, idle)
 	}

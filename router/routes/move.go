@@ -28,7 +28,9 @@ func (t *Table) moveCoordinator(c *Client, a Attach, fits func(destination) bool
 	}
 	next := sharing{from: from, to: new(relay.Shared), at: candidates[i], pool: t.Pools.Of(candidates[i].hop())}
 	s.coordinators[0].Move(func(q *relay.Request) {
-		q.To, q.Pool, q.Shared = next.at.hop(), next.pool, next.to
+		q.To = next.at.hop()
+		q.Pool = next.pool
+		q.Shared = next.to
 		q.Forward.Name = c.linkName(q.Attach, In, next.at)
 	}, func() bool {
 		return c.transacted(from).movable()
@@ -57,7 +59,8 @@ func (t *Table) coordinators(from *transport.Conn) (list []destination) {
 		return nil
 	}
 	for _, o := range slices.Concat(p.here, p.there) {
-		if o.via = t.way(o, from); o.via != nil && (o.access == nil || o.access.Authorize(false, coordinator) == nil) {
+		o.via = t.way(o, from)
+		if o.via != nil && (o.access == nil || o.access.Authorize(false, coordinator) == nil) {
 			list = append(list, o)
 		}
 	}

@@ -33,7 +33,8 @@ func (t *Table) withRetry(c *Client, a Attach) Attach {
 		return a
 	}
 	r := &retry{table: t, client: c, answer: a.Answer}
-	a.Answer, a.retried = r.answered, true
+	a.Answer = r.answered
+	a.retried = true
 	r.attach = a
 	r.watch()
 	return a
@@ -46,7 +47,7 @@ func (r *retry) watch() {
 func (r *retry) answered(l transport.Link, reply *frames.Attach, err *amqp.Error) {
 	away := err != nil && (err.Condition == qd.CondNoRoute || err.Condition == relay.CondLost)
 	locked := err != nil && err.Condition == amqp.CondResourceLocked
-	if again := away || locked && !r.wait.Exceeds(lockedTimeout); !again || r.withdrawn {
+	if again := away || (locked && !r.wait.Exceeds(lockedTimeout)); !again || r.withdrawn {
 		r.answer(l, reply, err)
 		return
 	}

@@ -44,7 +44,8 @@ func (t *Table) search(c *Client, a Attach) bool {
 	if !t.Resumable {
 		return false
 	}
-	attach, at := *a.Attach, ""
+	attach := *a.Attach
+	at := ""
 	attach.DesiredCapabilities = slices.DeleteFunc(slices.Clone(attach.DesiredCapabilities), func(s amqp.Symbol) bool {
 		id, is := strings.CutPrefix(string(s), wire.CapSearchAt)
 		if is && c.Router {
@@ -57,7 +58,8 @@ func (t *Table) search(c *Client, a Attach) bool {
 	s.collect(at)
 	if beyond, ok := t.Beyond.(interface{ Conn() *transport.Conn }); ok && !c.Router {
 		if up := beyond.Conn(); up != nil && tether.Negotiated(up) {
-			s.pending, s.outage = append(s.pending, candidate{destination: destination{conn: up, router: "uplink"}}), nil
+			s.pending = append(s.pending, candidate{destination: destination{conn: up, router: "uplink"}})
+			s.outage = nil
 		}
 	}
 	if !c.Router && len(s.pending) == 0 && s.outage == nil && s.denied == nil {
@@ -72,7 +74,7 @@ func (s *search) collect(at string) {
 	t, from := s.table, s.attach.Endpoint.Conn()
 	seen := make(map[destination]bool)
 	// If complete is false, this router answers only for its own brokers, and the asking router knows about other outages.
-	complete := !s.client.Router || at == "" && !t.Self.Edge
+	complete := !s.client.Router || (at == "" && !t.Self.Edge)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.trees[Out].All(func(pattern address.Pattern, p *place) bool {
@@ -81,14 +83,15 @@ func (s *search) collect(at string) {
 			via := t.way(d, from)
 			served = served || via != nil
 			key := destination{conn: d.conn, router: d.router}
-			if via == nil || seen[key] || at != "" && at != cmp.Or(d.router, t.Self.ID) {
+			if via == nil || seen[key] || (at != "" && at != cmp.Or(d.router, t.Self.ID)) {
 				continue
 			}
 			if denied := d.authorizeRoute(); denied != nil {
 				s.denied = denied
 				continue
 			}
-			if seen[key] = true; d.far() && tether.Negotiated(via) || !d.far() && keepsSubscriptions(via) {
+			seen[key] = true
+			if (d.far() && tether.Negotiated(via)) || (!d.far() && keepsSubscriptions(via)) {
 				d.via = via
 				s.pending = append(s.pending, candidate{d, pattern})
 			}
@@ -126,13 +129,14 @@ func (s *search) next() {
 	}
 	to := s.pending[0]
 	s.pending = s.pending[1:]
-	a, attach := s.attach, *s.attach.Attach
+	a := s.attach
+	attach := *s.attach.Attach
 	if to.conn == nil { // another interior router
 		searchAt := amqp.Symbol(wire.CapSearchAt + to.router)
 		attach.DesiredCapabilities = append(slices.Clip(attach.DesiredCapabilities), searchAt)
 	}
 	a.Attach, a.Answer = &attach, s.answered
-	a.LookupOnly = a.LookupOnly || to.access != nil && to.access.Authorize(true, address.AnyTokens) != nil
+	a.LookupOnly = a.LookupOnly || (to.access != nil && to.access.Authorize(true, address.AnyTokens) != nil)
 	s.table.begin(s.client, a, Out, to.destination, to.hop(), "", to.pattern)
 }
 

@@ -39,7 +39,8 @@ func (c *Client) transacted(from *transport.Session) *sharing {
 	if s == nil {
 		return nil
 	}
-	if s.coordinators = slices.DeleteFunc(s.coordinators, (*relay.Relay).Ended); len(s.coordinators) == 0 {
+	s.coordinators = slices.DeleteFunc(s.coordinators, (*relay.Relay).Ended)
+	if len(s.coordinators) == 0 {
 		return nil
 	}
 	return s

@@ -38,7 +38,8 @@ var ownerSuffix = regexp.MustCompile(`@(?:[^@%]*%([\w.~+%:-]+)|%)$`)
 // broker would get. Own is the client's name for the link.
 func subscriptionNameOf(q *relay.Request, own string) *subscriptionName {
 	n := &subscriptionName{former: q.Forward.Name}
-	name, suffix := own, ""
+	name := own
+	suffix := ""
 	if sharesSubscriptions(q.To) {
 		name, _, _ = strings.Cut(own, "|")
 		suffix, n.kind = own[len(name):], subscriptionKind(q.Attach)

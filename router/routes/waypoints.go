@@ -38,7 +38,7 @@ func (t *Table) waypoint(c *Client, a Attach, d Direction, text string) (to dest
 	if s == nil && marked {
 		return to, true, amqp.Errorf(relay.CondLost, "the link to the transaction coordinator of the session has ended")
 	}
-	if s == nil || c.Router && !marked || a.Open != nil && !a.Transacted {
+	if s == nil || (c.Router && !marked) || (a.Open != nil && !a.Transacted) {
 		return to, false, nil
 	}
 	if !c.Router {
@@ -97,7 +97,7 @@ func (t *Table) IsQueue(text string) bool {
 		return false
 	}
 	rule := t.Treatment(name)
-	queue := hasPhases(rule) || (rule.Default || rule.Distribution != forward.Multicast) && t.autoLinks.has(name.Text)
+	queue := hasPhases(rule) || ((rule.Default || rule.Distribution != forward.Multicast) && t.autoLinks.has(name.Text))
 	return queue && rule.Distribution != forward.Unavailable && !address.Ambiguous(text) && reserved.Routable(name)
 }
 
@@ -110,9 +110,11 @@ func (t *Table) phase(a *frames.Attach, d Direction, text string) (byte, bool) {
 	var capabilities []amqp.Symbol
 	switch target := a.Target.Target; {
 	case d == Out && a.Source != nil:
-		dynamic, capabilities = a.Source.Dynamic, a.Source.Capabilities
+		dynamic = a.Source.Dynamic
+		capabilities = a.Source.Capabilities
 	case d == In && target != nil:
-		dynamic, capabilities = target.Dynamic, target.Capabilities
+		dynamic = target.Dynamic
+		capabilities = target.Capabilities
 	default:
 		return 0, false
 	}
@@ -181,7 +183,9 @@ func (w *queue) setTerminus(a *frames.Attach, d Direction) {
 		return
 	}
 	source := *w.autoLink.Source
-	source.ExpiryPolicy, source.DefaultOutcome, source.Outcomes = transport.Expiry, a.Source.DefaultOutcome, a.Source.Outcomes
+	source.ExpiryPolicy = transport.Expiry
+	source.DefaultOutcome = a.Source.DefaultOutcome
+	source.Outcomes = a.Source.Outcomes
 	source.DistributionMode = a.Source.DistributionMode // a browser must not consume
 	if len(source.Filter) == 0 {
 		source.Filter = a.Source.Filter

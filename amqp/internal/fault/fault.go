@@ -79,7 +79,8 @@ const (
 func (s Scope) confinesPanic() bool {
 	pcs := make([]uintptr, maxFrames)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(0, pcs)])
-	panicking, outside := false, false
+	panicking := false
+	outside := false
 	for more := true; more; {
 		var f runtime.Frame
 		switch f, more = frames.Next(); {

@@ -165,7 +165,8 @@ func (m *managing) typeFirst() error {
 	}
 	first := m.arguments[0]
 	if schema.ByName(management.FullType(first)) != nil {
-		m.typ, m.arguments = management.FullType(first), m.arguments[1:]
+		m.typ = management.FullType(first)
+		m.arguments = m.arguments[1:]
 		return nil
 	}
 	var types []string

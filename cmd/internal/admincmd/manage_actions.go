@@ -103,7 +103,8 @@ func (m *managing) forgetRouter(ctx context.Context) error {
 			nodes = append(nodes, c.Router(id))
 		}
 	}
-	found, silent := false, false
+	found := false
+	silent := false
 	for _, node := range nodes {
 		_, err := node.Call(ctx, &management.Request{Operation: "DELETE", Type: management.FullType("problem"), Name: string(measure.LostRouter) + "/" + lost})
 		var refused *management.StatusError

@@ -90,7 +90,7 @@ func (m *managing) read(ctx context.Context) error {
 		return err
 	}
 	// Agents of Qpid Dispatch let the router itself only be queried.
-	if r.Name == "" && r.Identity == "" || r.Type == management.FullType("router") {
+	if (r.Name == "" && r.Identity == "") || r.Type == management.FullType("router") {
 		o, err := m.only(ctx, r)
 		if err != nil {
 			return err

@@ -151,7 +151,7 @@ func (l *listOutput) add(v any) error {
 }
 
 func (l *listOutput) end() error {
-	if l.format == "csv" || l.format == "yaml" && l.n > 0 {
+	if l.format == "csv" || (l.format == "yaml" && l.n > 0) {
 		return nil
 	}
 	end := "\n]\n"

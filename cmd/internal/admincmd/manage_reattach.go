@@ -159,7 +159,8 @@ func (r *reattachment) drain(ctx context.Context, pending, paused []string) erro
 		}
 		switch left := unfinished(answers); {
 		case len(left) == 0:
-			if quiet++; quiet == 2 {
+			quiet++
+			if quiet == 2 {
 				return nil
 			}
 		case time.Now().Before(deadline):
@@ -191,7 +192,8 @@ func describeJobs(answers []answer) string {
 		counted := a.err == nil
 		for _, body := range a.bodies {
 			n, ok := encoding.Integer(body["jobs"])
-			total, counted = total+n, counted && ok
+			total = total + n
+			counted = counted && ok
 		}
 		if !counted {
 			uncounted = append(uncounted, a.node.Name)
@@ -220,7 +222,8 @@ func unfinished(answers []answer) (left []string) {
 
 // step sends a step to all routers.
 func (r *reattachment) step(ctx context.Context, step string, names []string) []answer {
-	answers, slots := make([]answer, len(r.nodes)), make(chan struct{}, parallelRouters)
+	answers := make([]answer, len(r.nodes))
+	slots := make(chan struct{}, parallelRouters)
 	var wg sync.WaitGroup
 	for i, node := range r.nodes {
 		slots <- struct{}{}
@@ -238,16 +241,19 @@ func sendStep(ctx context.Context, node *management.Node, step string, names []s
 	for {
 		batch := []any{}
 		for size := 0; len(names) > 0 && size < maxNameBytes; names = names[1:] {
-			batch, size = append(batch, names[0]), size+len(names[0])+5
+			batch = append(batch, names[0])
+			size = size + len(names[0]) + 5
 		}
 		reply, err := node.Call(ctx, &management.Request{
 			Operation: "REATTACH", Type: management.FullType("router.address"), Properties: map[string]any{"step": step}, Body: batch,
 		})
-		if a.err = err; err != nil {
+		a.err = err
+		if err != nil {
 			return a
 		}
 		body, _ := reply.Body.(map[string]any)
-		if a.bodies = append(a.bodies, body); len(names) == 0 {
+		a.bodies = append(a.bodies, body)
+		if len(names) == 0 {
 			return a
 		}
 	}

@@ -92,13 +92,15 @@ func runReload(c *cli.Context) error {
 	if s.all { // reload the directly connected router last, because its reload may close this connection
 		routers = append(routers[1:], routers[0])
 	}
-	reports, status := []reloadReport{}, command.ExitOK
+	reports := []reloadReport{}
+	status := command.ExitOK
 	if s.incomplete {
 		status = command.ExitMessages
 	}
 	for _, router := range routers {
 		r := reloadRouter(ctx, router)
-		if reports = append(reports, r); r.status != command.ExitOK && status != command.ExitFailed {
+		reports = append(reports, r)
+		if r.status != command.ExitOK && status != command.ExitFailed {
 			status = r.status
 		}
 		if !command.Structured(c) {

@@ -262,7 +262,8 @@ func (s *statRun) everybody(ctx context.Context, c *management.Client) ([]stat.R
 		return nil, err
 	}
 	interior, edges, err := s.Directory.All(ctx)
-	if s.incomplete = err != nil; s.incomplete {
+	s.incomplete = err != nil
+	if s.incomplete {
 		s.note("not all routers are shown: " + err.Error())
 	}
 	list := []stat.Router{{ID: self, Node: s.Here(c)}}

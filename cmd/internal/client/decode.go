@@ -105,14 +105,16 @@ func formatDecimal(b []byte, exponentBits uint, bias int64) string {
 	if b[0]&0x80 != 0 {
 		sign = "-"
 	}
-	width, implicit := uint(8*len(b))-1-exponentBits, int64(0)
+	width := uint(8*len(b)) - 1 - exponentBits
+	implicit := int64(0)
 	switch {
 	case b[0]&0x7c == 0x7c:
 		return "NaN"
 	case b[0]&0x7c == 0x78:
 		return sign + "Inf"
 	case b[0]&0x60 == 0x60: // the coefficient has the implicit prefix 100
-		width, implicit = width-2, 0b100
+		width = width - 2
+		implicit = 0b100
 	}
 	high, coefficient := new(big.Int).DivMod(new(big.Int).SetBytes(b), new(big.Int).Lsh(big.NewInt(1), width), new(big.Int))
 	coefficient.Or(coefficient, new(big.Int).Lsh(big.NewInt(implicit), width))

@@ -208,7 +208,9 @@ func (c *inboxConn) readFrame() error {
 func (c *inboxConn) abort(channel uint16, t frames.Transfer) {
 	c.partial = nil
 	c.inbox.push(delivery{aborted: true})
-	t.Aborted, t.More, t.Settled = false, false, true
+	t.Aborted = false
+	t.More = false
+	t.Settled = true
 	last := frames.AppendTransferFrame(nil, channel, &t, 0) // t borrows from the current frame
 	c.frame.Reset()
 	c.frame.Write(last)

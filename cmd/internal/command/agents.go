@@ -98,7 +98,8 @@ func (a *Agents) Close() {
 	if a.client != nil {
 		a.client.Close()
 		a.conn.Close()
-		a.client, a.conn = nil, nil
+		a.client = nil
+		a.conn = nil
 	}
 }
 

@@ -57,7 +57,7 @@ func ConnectWords(c *cli.Context) string {
 	var b strings.Builder
 	for _, f := range ConnectFlags() {
 		name := f.Names()[0]
-		if !c.IsSet(name) || name == "url" && urlFromEnvironment(c) || name == "context" && os.Getenv("SLUICE_CONTEXT") == c.String(name) {
+		if !c.IsSet(name) || (name == "url" && urlFromEnvironment(c)) || (name == "context" && os.Getenv("SLUICE_CONTEXT") == c.String(name)) {
 			continue
 		}
 		value := fmt.Sprint(c.Value(name))

@@ -128,7 +128,7 @@ type chosen struct {
 func newChosen(c *cli.Context, elsewhere bool) (chosen, error) {
 	s := chosen{Context: c}
 	name := c.String("context")
-	if name == NoContext || name == "" && (elsewhere || FlagNamed(c.Command, "--url") == nil || Given(c, "url")) {
+	if name == NoContext || (name == "" && (elsewhere || FlagNamed(c.Command, "--url") == nil || Given(c, "url"))) {
 		return s, nil
 	}
 	all, err := ReadContexts()
@@ -177,7 +177,7 @@ func ContextFlags() []cli.Flag {
 	return slices.DeleteFunc(ConnectFlags(), func(f cli.Flag) bool {
 		_, isText := f.(*cli.StringFlag)
 		_, isBool := f.(*cli.BoolFlag)
-		return !isText && !isBool || f.Names()[0] == "context"
+		return (!isText && !isBool) || f.Names()[0] == "context"
 	})
 }
 

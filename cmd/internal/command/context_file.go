@@ -21,7 +21,8 @@ func (s *Contexts) decode(text string) error {
 	case len(docs) > 1:
 		return fmt.Errorf("line %d begins a second document; merge it into the first", docs[1].Line)
 	}
-	s.Contexts, s.unusable = map[string]map[string]string{}, map[string]error{}
+	s.Contexts = map[string]map[string]string{}
+	s.unusable = map[string]error{}
 	return eachEntry(docs[0], func(key, value *files.YAMLValue) (err error) {
 		switch key.Text {
 		case "current":

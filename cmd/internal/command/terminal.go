@@ -86,7 +86,7 @@ func firstLine(in io.Reader) (string, error) {
 	if bytes.IndexByte(data, 0) >= 0 || bytes.HasPrefix(data, []byte("\xff\xfe")) { // in UTF-16, the byte '\n' need not end a line
 		data, err = io.ReadAll(io.MultiReader(bytes.NewReader(data), r))
 	}
-	if len(data) == 0 || err != nil && !errors.Is(err, io.EOF) {
+	if len(data) == 0 || (err != nil && !errors.Is(err, io.EOF)) {
 		return "", errors.New("there is no password on standard input")
 	}
 	text, err := files.Decode("standard input", data)
@@ -101,7 +101,8 @@ func prompt(c *cli.Context, text string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	interrupted, done := make(chan os.Signal, 1), make(chan struct{})
+	interrupted := make(chan os.Signal, 1)
+	done := make(chan struct{})
 	signal.Notify(interrupted, os.Interrupt)
 	defer signal.Stop(interrupted)
 	defer close(done)

@@ -117,7 +117,8 @@ var places = [2]string{"on multiTenant listeners, ", "on other listeners, "}
 
 // byListener returns one description, or both with their places if they differ.
 func byListener(principals []access.Principal, describe func(access.Principal) string) string {
-	first, last := describe(principals[0]), describe(principals[len(principals)-1])
+	first := describe(principals[0])
+	last := describe(principals[len(principals)-1])
 	if first == last {
 		return first
 	}
@@ -155,14 +156,18 @@ func explainAddress(c *cli.Context, w io.Writer, cfg *config.Config, principals 
 		asked = true
 		first, firstOK := answerAccess(cfg, principals[0], flag == "send", c.String(flag))
 		last, lastOK := answerAccess(cfg, principals[len(principals)-1], flag == "send", c.String(flag))
-		allowed, refused := places[0]+first, places[1]+last
+		allowed := places[0] + first
+		refused := places[1] + last
 		switch {
 		case firstOK && first == last:
-			allowed, refused = last, ""
+			allowed = last
+			refused = ""
 		case firstOK && lastOK:
-			allowed, refused = last+"\n"+allowed, ""
+			allowed = last + "\n" + allowed
+			refused = ""
 		case !firstOK && !lastOK:
-			allowed, refused = "", first
+			allowed = ""
+			refused = first
 		case lastOK:
 			allowed, refused = refused, allowed
 		}
@@ -178,7 +183,8 @@ func explainAddress(c *cli.Context, w io.Writer, cfg *config.Config, principals 
 
 func answerAccess(cfg *config.Config, p access.Principal, send bool, text string) (answer string, allowed bool) {
 	rt := admission.Router{Identity: address.Identity{ID: cfg.Router.ID}, Meshed: true, Treatment: treatment.New(cfg).Of}
-	v, use := rt.PreviewLink(p, send, text), fmt.Sprintf("receive from %q", text)
+	v := rt.PreviewLink(p, send, text)
+	use := fmt.Sprintf("receive from %q", text)
 	if send {
 		use = fmt.Sprintf("send to %q", text)
 	}

@@ -55,11 +55,12 @@ func withMeshRole(caller policy.Caller, cfg *config.Config, listeners []config.L
 	}
 	members, _, _ := enroll.Dir(cfg.MeshDir()).List() // if the list is unreadable, the listeners' settings decide below
 	if i := slices.IndexFunc(members, func(m enroll.Listing) bool { return m.Name == caller.User }); i >= 0 {
-		caller.Enrolled, caller.MeshClient = true, members[i].Role != enroll.Edge
+		caller.Enrolled = true
+		caller.MeshClient = members[i].Role != enroll.Edge
 		return caller
 	}
 	caller.MeshClient = !slices.ContainsFunc(listeners, func(l config.Listener) bool {
-		return l.UsersFile()+l.SASLPlugin+l.OAuthProvider != "" || l.SSLProfile != "" && !usesMeshCA(cfg, &l)
+		return l.UsersFile()+l.SASLPlugin+l.OAuthProvider != "" || (l.SSLProfile != "" && !usesMeshCA(cfg, &l))
 	})
 	caller.Enrolled = caller.MeshClient
 	return caller

@@ -50,7 +50,8 @@ func checkDiff(c *cli.Context, cfg *config.Config) error {
 	for _, e := range effects {
 		lines = append(lines, command.PlanLine(e))
 	}
-	if lines = append(append(lines, unreadable(running, managed)...), unknown...); failure != nil {
+	lines = append(append(lines, unreadable(running, managed)...), unknown...)
+	if failure != nil {
 		lines, failure = []command.PlanLine{{Sign: "x", What: "reload", Text: "it would fail, and change nothing: " + failure.Error()}}, command.Quietly(command.ExitFailed)
 	}
 	if done, err := command.WriteValue(c, diffReport{Problems: command.OrNone(withAdvice(cfg, cfg.Warnings)), Changes: lines}); done || err != nil {

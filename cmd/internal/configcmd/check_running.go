@@ -64,7 +64,8 @@ var implicit = map[string]any{"priority": int32(-1), "linkCapacity": int32(confi
 // settings converts a row of a query to the attributes that a configuration file would have. It leaves out attributes that
 // cannot be set, generated names and implicit values.
 func settings(e *schema.Entity, names []string, row []any) map[string]any {
-	given, fixed := map[string]any{}, ""
+	given := map[string]any{}
+	fixed := ""
 	if i := slices.Index(names, "fixedLimits"); i >= 0 && i < len(row) {
 		fixed, _ = row[i].(string)
 	}
@@ -84,17 +85,20 @@ func settings(e *schema.Entity, names []string, row []any) map[string]any {
 // instead of a line, because it is already known to decrypt the key.
 func uncompared(running, cfg *config.Config, notes io.Writer) (lines []command.PlanLine) {
 	inCommon(running.Connectors, cfg.Connectors, (*config.Connector).Key, func(old, now *config.Connector) {
-		if old.SASLPassword = now.SASLPassword; now.SASLPassword != "" || old.SASLUsername != "" {
+		old.SASLPassword = now.SASLPassword
+		if now.SASLPassword != "" || old.SASLUsername != "" {
 			lines = append(lines, command.PlanLine{Sign: "?", What: "connector " + now.Key(), Text: "saslPassword cannot be compared; if it has changed, the router reconnects"})
 		}
 	})
 	inCommon(running.ProxyProfiles, cfg.ProxyProfiles, func(p *config.ProxyProfile) string { return p.Name }, func(old, now *config.ProxyProfile) {
-		if old.Password = now.Password; now.Password != "" || old.Username != "" {
+		old.Password = now.Password
+		if now.Password != "" || old.Username != "" {
 			lines = append(lines, command.PlanLine{Sign: "?", What: "proxyProfile " + now.Name, Text: "password cannot be compared; if it has changed, its connectors reconnect"})
 		}
 	})
 	inCommon(running.SSLProfiles, cfg.SSLProfiles, func(p *config.SSLProfile) string { return p.Name }, func(old, now *config.SSLProfile) {
-		if old.Password = now.Password; now.Password != "" {
+		old.Password = now.Password
+		if now.Password != "" {
 			_, _ = fmt.Fprintf(notes, "note: the password of sslProfile %q cannot be compared; if it has changed, the router replaces the profile\n", now.Name)
 		}
 	})

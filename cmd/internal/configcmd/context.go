@@ -46,7 +46,8 @@ func Context() *cli.Command {
 var ContextVerbs = []string{"list", "add", "use", "show", "remove"}
 
 func contextAction(c *cli.Context) error {
-	verb, name := cmp.Or(c.Args().First(), "list"), c.Args().Get(1)
+	verb := cmp.Or(c.Args().First(), "list")
+	name := c.Args().Get(1)
 	switch {
 	case !slices.Contains(ContextVerbs, verb):
 		return command.Usagef("context has no subcommand %q%s", verb, command.Suggest(verb, ContextVerbs))

@@ -39,7 +39,8 @@ func Users() *cli.Command {
 var UsersVerbs = map[string][]string{"add": {"FILE", "NAME"}, "remove": {"FILE", "NAME"}, "list": {"FILE"}, "import": {"SASLDB"}}
 
 func users(c *cli.Context) error {
-	verb, args := c.Args().First(), c.Args().Tail()
+	verb := c.Args().First()
+	args := c.Args().Tail()
 	needs, known := UsersVerbs[verb]
 	if !known {
 		if near := schema.Nearest(verb, []string{"add", "remove", "list", "import"}); near != "" {

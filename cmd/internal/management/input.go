@@ -28,7 +28,8 @@ func readJSON(r io.Reader) ([]byte, error) {
 		if err := depth.Check(chunk[:n]); err != nil {
 			return nil, err
 		}
-		chunks, more = append(chunks, chunk[:n]), err == nil
+		chunks = append(chunks, chunk[:n])
+		more = err == nil
 	}
 	text, err := files.Decode("", bytes.Join(chunks, nil))
 	if err != nil {
@@ -43,7 +44,8 @@ func readJSON(r io.Reader) ([]byte, error) {
 
 // plainSpaces replaces no-break spaces outside strings.
 func plainSpaces(text string) string {
-	quoted, escaped := false, false
+	quoted := false
+	escaped := false
 	return strings.Map(func(c rune) rune {
 		switch {
 		case escaped:

@@ -47,7 +47,8 @@ func (s *Selection) addTo(body map[string]any) {
 func (s *Selection) report(p *Page, body map[string]any) {
 	p.Totals = body["totals"]
 	matched, ok := encoding.Integer(body["matched"])
-	if p.Selected = ok; ok && s.Top > 0 {
+	p.Selected = ok
+	if ok && s.Top > 0 {
 		p.Omitted = max(int(matched)-s.Top, 0)
 	}
 }

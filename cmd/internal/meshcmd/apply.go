@@ -101,7 +101,8 @@ func meshApply(c *cli.Context, dir enroll.Dir, path string) error {
 			next, problems = nil, append(problems, config.Problem{Pos: users[bad.Index].Pos, Text: bad.Error()})
 		}
 	}
-	if p.report.Problems = problems; !command.Structured(c) {
+	p.report.Problems = problems
+	if !command.Structured(c) {
 		command.PrintProblems(c.App.ErrWriter, problems)
 	}
 	if next == nil {
@@ -140,7 +141,8 @@ func meshRollback(c *cli.Context, dir enroll.Dir, _ string) error {
 		return errors.New("the mesh has no earlier configuration; to remove the current one, apply a file that has only a comment; add --force if the current one has access rules")
 	}
 	// If a rollback was killed after publishing, running it again must not undo it.
-	if p.rollback = !c.Bool("undo"); p.rollback == newest.Rollback {
+	p.rollback = !c.Bool("undo")
+	if p.rollback == newest.Rollback {
 		if p.rollback {
 			command.Notef(c, "Version %d is a rollback already. To go further back, apply an older file; to revert it, add --undo.", newest.Version)
 		} else {
@@ -174,7 +176,8 @@ func (p *publication) draft(next *config.Mesh) enroll.Draft {
 // publish previews next at the sites, publishes it unless the newest version has the same content, and waits for the routers
 // to apply it.
 func (p *publication) publish(next *config.Mesh) error {
-	c, r := p.c, &p.report
+	c := p.c
+	r := &p.report
 	draft := p.draft(next)
 	if err := p.dir.CheckDraft(draft); err != nil {
 		return err
@@ -235,7 +238,8 @@ func cutOff(dir enroll.Dir, answers []enroll.SiteAnswer) (cut bool) {
 }
 
 func (p *publication) await() error {
-	c, r := p.c, &p.report
+	c := p.c
+	r := &p.report
 	if r.Version == 0 {
 		return nil
 	}
@@ -243,7 +247,8 @@ func (p *publication) await() error {
 	if err != nil {
 		return fmt.Errorf("version %d is stored, and spreads when this site's router runs; its result is not known: %w", r.Version, err)
 	}
-	if r.addStatus(answers); !command.Structured(c) {
+	r.addStatus(answers)
+	if !command.Structured(c) {
 		r.printStatus(c)
 	}
 	if behind := r.behind(); len(behind) > 0 {

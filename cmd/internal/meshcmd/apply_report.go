@@ -97,7 +97,8 @@ func (r *publishReport) addPreview(current, next *config.Mesh, answers []enroll.
 	connections := map[string]bool{}
 	for i := range answers {
 		a := &answers[i]
-		if r.Sites = append(r.Sites, stateOf(a, 0)); r.Sites[i].State == siteReady {
+		r.Sites = append(r.Sites, stateOf(a, 0))
+		if r.Sites[i].State == siteReady {
 			r.previewed++
 		}
 		for _, e := range a.Changes {
@@ -243,7 +244,8 @@ func (r *publishReport) printStatus(c *cli.Context) {
 	_, _ = fmt.Fprintln(w, "site\tversion\tstate")
 	var stale []string
 	for _, s := range r.Sites {
-		version, state := "-", s.State
+		version := "-"
+		state := s.State
 		if s.Version != 0 {
 			version = strconv.FormatInt(s.Version, 10)
 		}
@@ -258,7 +260,8 @@ func (r *publishReport) printStatus(c *cli.Context) {
 		}
 	}
 	_ = w.Flush()
-	if slices.Sort(stale); stale != nil {
+	slices.Sort(stale)
+	if stale != nil {
 		command.Notef(c, "These addresses keep their old settings while they are in use: %s. To switch them now, run: sluice manage reattach", someOf(slices.Compact(stale)))
 	}
 }

@@ -30,13 +30,15 @@ func (r *publishReport) addValues(current, next *config.Mesh) {
 		}
 		r.Changes[i].What, r.Changes[i].Text = redactURLs(c.What), redactURLs(c.Text)
 	}
-	before, after := current.Settings(), next.Settings()
+	before := current.Settings()
+	after := next.Settings()
 	for what := range lines {
 		for _, v := range changedValues(before[what], after[what]) {
 			line := lines[what]
 			if m := groupAttribute.FindStringSubmatch(v.Attribute); m != nil {
 				if group := lines["group "+m[1]+" of "+what]; group != nil {
-					line, v.Attribute = group, m[2]
+					line = group
+					v.Attribute = m[2]
 				}
 			}
 			line.Values = append(line.Values, v)
@@ -70,10 +72,11 @@ func redactURLs(text string) string {
 
 // text formats the change for printing below a preview line that has the given sign.
 func (v valueChange) text(sign string) string {
-	if sign == "+" && v.Old == "" || sign == "-" && v.New == "" {
+	if (sign == "+" && v.Old == "") || (sign == "-" && v.New == "") {
 		return v.Attribute + ": " + v.Old + v.New
 	}
-	old, now := withoutCommonItems(v.Old, v.New), withoutCommonItems(v.New, v.Old)
+	old := withoutCommonItems(v.Old, v.New)
+	now := withoutCommonItems(v.New, v.Old)
 	return v.Attribute + ": " + cmp.Or(old, "(not set)") + " -> " + cmp.Or(now, "(not set)")
 }
 

@@ -59,7 +59,8 @@ func meshCA(c *cli.Context, dir enroll.Dir, path string) error {
 	}
 	write := files.Create
 	if old, err := files.Read(path, files.MaxPEM); err == nil {
-		if write = files.Replace; !enroll.IsExportedCA(old) { // a mistyped path must not overwrite a key
+		write = files.Replace
+		if !enroll.IsExportedCA(old) { // a mistyped path must not overwrite a key
 			return fmt.Errorf("%s exists, and has something other than a mesh's CA; remove it, or choose another name", path)
 		}
 	}

@@ -45,9 +45,11 @@ func meshInvite(c *cli.Context, dir enroll.Dir, name string) error {
 	if err != nil {
 		return err
 	}
-	who, where := i.Role+" router", "at that site"
+	who := i.Role + " router"
+	where := "at that site"
 	if i.Role == enroll.Client {
-		who, where = "client", "on its machine"
+		who = "client"
+		where = "on its machine"
 	}
 	command.Notef(c, "This token admits the %s %s via %s, once, until %s.\nKeep it secret, and run \"sluice mesh join TOKEN\" %s.",
 		who, name, token.Via, i.Expires.UTC().Format(time.RFC3339), where)

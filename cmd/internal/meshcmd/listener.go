@@ -51,7 +51,7 @@ func (s *siteConfig) approve(c *cli.Context, hosts []string) {
 	asked := s.ClientHosts
 	s.ClientHosts = hosts
 	if hosts == nil {
-		if asked != nil || s.ClientListen != "" && s.ClientListen != "none" {
+		if asked != nil || (s.ClientListen != "" && s.ClientListen != "none") {
 			command.Notef(c, "warning: the site gets no listener for clients, because the CA has approved no client hosts; run \"sluice mesh update NAME --client-hosts HOSTS\" at the CA's site")
 		}
 		return

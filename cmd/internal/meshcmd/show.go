@@ -42,7 +42,8 @@ func meshShow(c *cli.Context, dir enroll.Dir, _ string) error {
 	if err != nil {
 		return err
 	}
-	r, heading := showReport{Applied: stored.Applied()}, "# This site has no mesh configuration. Create one with \"sluice mesh apply FILE\".\n"
+	r := showReport{Applied: stored.Applied()}
+	heading := "# This site has no mesh configuration. Create one with \"sluice mesh apply FILE\".\n"
 	r.Configuration = new(config.Mesh).JSON()
 	if d := stored.Newest(); d != nil {
 		m, err := config.DecodeMesh(d)

@@ -56,7 +56,8 @@ func newUpdate(c *cli.Context) (u enroll.Update, err error) {
 		u.Address = &at
 	}
 	if c.IsSet("client-hosts") {
-		if u.ClientHosts = new([]string); c.String("client-hosts") != "none" {
+		u.ClientHosts = new([]string)
+		if c.String("client-hosts") != "none" {
 			if *u.ClientHosts, err = clientHostsFlag(c, enroll.DefaultClientPort); err != nil {
 				return u, err
 			}

@@ -178,7 +178,10 @@ func (b *benching) conclude(interrupted context.Context, cause error, pairs []*p
 		}
 	}
 	s := b.reporter.summary(&latency)
-	s.Lost, s.Duplicates, s.OutOfOrder, s.Outcomes = &missing, &duplicates, &disorder, outcomes
+	s.Lost = &missing
+	s.Duplicates = &duplicates
+	s.OutOfOrder = &disorder
+	s.Outcomes = outcomes
 	if interrupted.Err() != nil { // what was under way is not lost
 		s.Lost = nil
 	}

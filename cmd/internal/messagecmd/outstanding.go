@@ -69,7 +69,8 @@ func (o *outstanding) end(n int, latency time.Duration, state goamqp.DeliverySta
 	name, why := outcomeOf(state)
 	o.outcomes[name]++
 	if name != outcomeAccepted && (o.refusal == "" || n < o.refused) {
-		o.refused, o.refusal = n, why
+		o.refused = n
+		o.refusal = why
 	}
 }
 

@@ -26,7 +26,8 @@ func (r *reporter) printOrRelease(ctx context.Context, receiver *goamqp.Receiver
 		_, err = fmt.Fprintln(r.stdout, r.text(m.Message))
 	case r.noBody:
 		j := toJSON(m.Message)
-		j.Body, j.Encoding = "", ""
+		j.Body = ""
+		j.Encoding = ""
 		err = r.object(j)
 	default:
 		err = r.object(toSaved(m))

@@ -36,7 +36,8 @@ func typedProperty(arg string) (name string, value any, err error) {
 	if !ok || colon < 1 {
 		return "", nil, command.Usagef("--typed-property %q is not valid; use NAME:TYPE=VALUE, such as weight:int=2500", arg)
 	}
-	name, typ := key[:colon], key[colon+1:]
+	name = key[:colon]
+	typ := key[colon+1:]
 	switch typ {
 	case "boolean", "bool":
 		value, err = strconv.ParseBool(text)

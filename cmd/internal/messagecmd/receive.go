@@ -69,8 +69,10 @@ func receive(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.reporter.headers = c.Bool("headers"); r.reporter.headers && !r.print {
-		r.print, r.reporter.noBody = true, true
+	r.reporter.headers = c.Bool("headers")
+	if r.reporter.headers && !r.print {
+		r.print = true
+		r.reporter.noBody = true
 	}
 	if r.subscription, err = newSubscription(c); err != nil {
 		return err
@@ -95,7 +97,8 @@ func receive(c *cli.Context) error {
 	}
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	opts.Meter, opts.Inbox = &r.meter, &r.inbox
+	opts.Meter = &r.meter
+	opts.Inbox = &r.inbox
 	r.inbox.OnAbort = r.deliveryEnded
 	k, err := newConnector(c, opts, func(ctx context.Context, conn *goamqp.Conn) error { return r.attach(ctx, conn, address) })
 	if err != nil {
@@ -146,7 +149,8 @@ func (r *receiving) attach(ctx context.Context, conn *goamqp.Conn, address strin
 	if err != nil {
 		return notAttached(ctx, err, address)
 	}
-	r.receiver, r.issued = receiver, 0
+	r.receiver = receiver
+	r.issued = 0
 	r.deliveryEnded()
 	return r.subscription.confirm(r.inbox.Attach(), address)
 }
@@ -154,7 +158,8 @@ func (r *receiving) attach(ctx context.Context, conn *goamqp.Conn, address strin
 func (r *receiving) run(signals context.Context, k *connector, address string) error {
 	ctx, cancel := context.WithCancelCause(signals)
 	defer cancel(nil)
-	r.reporter.start, r.reporter.total = time.Now(), uint64(r.count)
+	r.reporter.start = time.Now()
+	r.reporter.total = uint64(r.count)
 	var stopProgress func()
 	if !r.print || r.reporter.objects() {
 		stopProgress = r.reporter.follow(ctx, r.waiting)
@@ -230,7 +235,7 @@ func (r *receiving) arriving(ctx context.Context) {
 			return
 		case now := <-ticker.C:
 			before := r.latest.Load()
-			if r.reporter.quiet || r.under() == 0 || since == before && now.Sub(told) < stallRepeat {
+			if r.reporter.quiet || r.under() == 0 || (since == before && now.Sub(told) < stallRepeat) {
 				continue
 			}
 			since, told = before, now

@@ -70,7 +70,8 @@ func reply(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r.address, opts.Inbox = address, &r.inbox
+	r.address = address
+	opts.Inbox = &r.inbox
 	ctx, work, stop := notifyGracefully(c.Context)
 	defer stop()
 	k, err := newConnector(c, opts, r.attach)
@@ -132,7 +133,8 @@ func (r *replying) attach(ctx context.Context, conn *goamqp.Conn) error {
 	if err != nil {
 		return notAttached(ctx, err, r.address)
 	}
-	r.conn, r.receiver = conn, receiver
+	r.conn = conn
+	r.receiver = receiver
 	if r.anonymous, err = r.sender(ctx, ""); err != nil && client.ExplainAttach(err, "").Kind != client.Refused {
 		return notAttached(ctx, err, "")
 	}
@@ -215,7 +217,8 @@ func (r *replying) note(format string, args ...any) {
 
 // answer makes the reply to a request.
 func (r *replying) answer(ctx context.Context, request *goamqp.Message) (*goamqp.Message, error) {
-	now, p := time.Now(), request.Properties
+	now := time.Now()
+	p := request.Properties
 	m := &goamqp.Message{Properties: &goamqp.MessageProperties{To: p.ReplyTo, CorrelationID: p.CorrelationID, CreationTime: &now}}
 	if p.CorrelationID == nil {
 		m.Properties.CorrelationID = p.MessageID
@@ -230,7 +233,9 @@ func (r *replying) answer(ctx context.Context, request *goamqp.Message) (*goamqp
 		}
 		setBody(m, textBody(text))
 	default:
-		m.Value, m.Data, m.Sequence = request.Value, request.Data, request.Sequence
+		m.Value = request.Value
+		m.Data = request.Data
+		m.Sequence = request.Sequence
 	}
 	return m, nil
 }
@@ -239,7 +244,9 @@ func (r *replying) answer(ctx context.Context, request *goamqp.Message) (*goamqp
 func (r *replying) execute(ctx context.Context, request string) (string, error) {
 	var out, problems bytes.Buffer
 	c := platform.Shell(ctx, r.command)
-	c.Stdin, c.Stdout, c.Stderr = strings.NewReader(request), &out, &problems
+	c.Stdin = strings.NewReader(request)
+	c.Stdout = &out
+	c.Stderr = &problems
 	if err := c.Run(); err != nil {
 		first := strings.SplitAfterN(strings.TrimSpace(problems.String()), "\n", 2)[0]
 		if first == "" {

@@ -111,7 +111,9 @@ func (r *reporter) progress(ctx context.Context, stall func() string) {
 	}
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
-	last, lastTime, moved := uint64(0), r.start, r.start
+	last := uint64(0)
+	lastTime := r.start
+	moved := r.start
 	var hinted time.Time
 	bar := ""
 	for {
@@ -211,7 +213,8 @@ type latency struct {
 func (r *reporter) summary(h *histogram) summary {
 	s := summary{Type: "report", Messages: r.messages.Load(), Bytes: r.bytes.Load(), Seconds: time.Since(r.start).Seconds()}
 	if s.Seconds > 0 {
-		s.Rate, s.ByteRate = float64(s.Messages)/s.Seconds, float64(s.Bytes)/s.Seconds
+		s.Rate = float64(s.Messages) / s.Seconds
+		s.ByteRate = float64(s.Bytes) / s.Seconds
 	}
 	if h != nil && h.n > 0 {
 		us := func(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1000 }

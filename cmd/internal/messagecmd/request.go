@@ -58,7 +58,8 @@ func request(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r.address, opts.Inbox = address, &r.inbox
+	r.address = address
+	opts.Inbox = &r.inbox
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	conn, err := client.Dial(ctx, opts)
@@ -107,7 +108,8 @@ type requesting struct {
 // attach makes a link for the replies, and one for the requests. Each has a session, because
 // RabbitMQ refuses a link by the end of its session.
 func (r *requesting) attach(ctx context.Context, conn *goamqp.Conn) error {
-	r.conn, r.named = conn, r.replyTo != ""
+	r.conn = conn
+	r.named = r.replyTo != ""
 	in, err := conn.NewSession(ctx, nil)
 	if err == nil {
 		r.receiver, err = in.NewReceiver(ctx, r.replyTo, &goamqp.ReceiverOptions{DynamicAddress: !r.named, Credit: 10})
@@ -157,7 +159,8 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 		return r.ended(interrupted, ctx, err, "no service took the request to %q", r.address)
 	}
 	// A service may reply before it accepts the request, or never accept it.
-	refused, settled := make(chan string, 1), make(chan struct{})
+	refused := make(chan string, 1)
+	settled := make(chan struct{})
 	receiving, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {

@@ -111,7 +111,8 @@ func resetEnvelope(saved []byte) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		header.FirstAcquirer, header.DeliveryCount = false, 0
+		header.FirstAcquirer = false
+		header.DeliveryCount = 0
 		out = header.Append(out)
 	}
 	for _, section := range []messaging.Range{e.DeliveryAnnotations, e.MessageAnnotations} {
@@ -152,7 +153,8 @@ func appendSenderAnnotations(out, section []byte) ([]byte, error) {
 			return nil, err
 		}
 		if !isRouterKey(key) {
-			filtered, kept = append(append(filtered, key...), value...), kept+2
+			filtered = append(append(filtered, key...), value...)
+			kept = kept + 2
 		}
 	}
 	if kept == 0 {

@@ -32,7 +32,8 @@ func toSaved(m client.Received) savedMessage {
 	}
 	if s.Value != nil {
 		text, _ := render.JSON(s.Value) // an error recurs when s is printed
-		s.Body, s.Encoding = string(text), ""
+		s.Body = string(text)
+		s.Encoding = ""
 	}
 	return s
 }

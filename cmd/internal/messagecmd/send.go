@@ -57,12 +57,14 @@ func Send() *cli.Command {
 }
 
 func send(c *cli.Context) error {
-	texts, address := c.Args().Slice(), ""
+	texts := c.Args().Slice()
+	address := ""
 	if c.String("to") == "" {
 		if len(texts) == 0 {
 			return command.Usagef("send needs an ADDRESS, or --to ADDRESS")
 		}
-		address, texts = texts[0], texts[1:]
+		address = texts[0]
+		texts = texts[1:]
 	}
 	opts, address, err := withAddress(c, address)
 	if err != nil {
@@ -126,7 +128,8 @@ func (s *sending) run(ctx context.Context, conn *goamqp.Conn, address string) er
 	if err != nil {
 		return notAttached(ctx, err, address)
 	}
-	s.reporter.start, s.reporter.total = time.Now(), uint64(max(s.count, 0))
+	s.reporter.start = time.Now()
+	s.reporter.total = uint64(max(s.count, 0))
 	s.address, s.link = orTo(address, s.template.standard.To), sender.LinkName()
 	stopProgress := s.reporter.follow(ctx, s.explain(ctx))
 	defer stopProgress()
@@ -152,7 +155,7 @@ func (s *sending) run(ctx context.Context, conn *goamqp.Conn, address string) er
 		sendErr = detach(conn, sender)
 	}
 	sum.Outcomes = s.outcomes
-	if well := s.refusal == "" && sendErr == nil && s.failure == nil; well || s.reporter.objects() || s.count > 1 && sum.Messages > 0 { // or else the error says it all
+	if well := s.refusal == "" && sendErr == nil && s.failure == nil; well || s.reporter.objects() || (s.count > 1 && sum.Messages > 0) { // or else the error says it all
 		s.reporter.finish(sum)
 	}
 	return s.verdict(ctx, errors.Join(sendErr, s.failure))

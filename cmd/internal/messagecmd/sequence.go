@@ -18,7 +18,8 @@ func (s *sequence) see(n uint64) {
 		s.disorder++
 		return
 	}
-	word, bit := n/64, uint64(1)<<(n%64)
+	word := n / 64
+	bit := uint64(1) << (n % 64)
 	for uint64(len(s.seen)) <= word {
 		s.seen = append(s.seen, 0)
 	}

@@ -57,7 +57,10 @@ func tap(c *cli.Context) error {
 		return command.Usagef("tap needs one ADDRESS, but got %d arguments", c.NArg())
 	}
 	opts, source, err := withAddress(c, c.Args().First())
-	count, rate, wait, timeout := c.Int("count"), c.Int("rate"), c.Duration("wait"), c.Duration("timeout")
+	count := c.Int("count")
+	rate := c.Int("rate")
+	wait := c.Duration("wait")
+	timeout := c.Duration("timeout")
 	switch {
 	case err != nil:
 		return err

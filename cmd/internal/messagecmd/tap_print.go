@@ -111,8 +111,10 @@ func (p *tapPrinter) note(format string, args ...any) {
 func (p *tapPrinter) printStatuses(list []tapStatus) error {
 	var tapped []string
 	for _, s := range list {
-		p.started, s.Type = true, "router"
-		if p.missing[s.Router] = true; s.State == "tapped" {
+		p.started = true
+		s.Type = "router"
+		p.missing[s.Router] = true
+		if s.State == "tapped" {
 			delete(p.missing, s.Router)
 			tapped = append(tapped, s.Router)
 		}
@@ -136,7 +138,8 @@ func (p *tapPrinter) printStatuses(list []tapStatus) error {
 
 func (p *tapPrinter) printSkipped() error {
 	n := p.skipped - p.reported
-	if p.reported, p.noted = p.skipped, time.Now(); p.objects() {
+	p.reported, p.noted = p.skipped, time.Now()
+	if p.objects() {
 		return p.object(map[string]any{"type": "skipped", "messages": n})
 	}
 	if !p.quiet {
@@ -149,7 +152,8 @@ func (p *tapPrinter) printMessage(f tapFacts, size int64, m *goamqp.Message) err
 	if p.objects() {
 		j := toJSON(m)
 		if !p.bodies {
-			j.Body, j.Encoding = "", ""
+			j.Body = ""
+			j.Encoding = ""
 		}
 		if f.Receivers == nil {
 			f.Receivers = []tapParty{}

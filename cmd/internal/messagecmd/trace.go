@@ -66,7 +66,8 @@ func runTrace(c *cli.Context) error {
 	case address == "" || c.NArg() > 0:
 		return command.Usagef("trace needs one ADDRESS, or --to ADDRESS")
 	}
-	routers, edges := c.StringSlice("router"), c.StringSlice("edge")
+	routers := c.StringSlice("router")
+	edges := c.StringSlice("edge")
 	if len(routers)+len(edges) > 1 {
 		return command.Usagef("a trace starts at one router; give --router or --edge once")
 	}

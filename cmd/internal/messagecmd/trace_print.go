@@ -102,10 +102,12 @@ func shortIndent(indent string) string {
 // writeWrapped prints text in lines of at most traceWidth cells. The first line has the prefix first, and the others have
 // indent. It breaks a word only if the word does not fit on a line of its own.
 func writeWrapped(b *strings.Builder, first, indent, text string) {
-	line, empty := first, true
+	line := first
+	empty := true
 	flush := func() {
 		b.WriteString(line + "\n")
-		line, empty = indent, true
+		line = indent
+		empty = true
 	}
 	for word := range strings.SplitSeq(render.Line(text), " ") {
 		if !empty && table.Width(line)+1+table.Width(word) > traceWidth {

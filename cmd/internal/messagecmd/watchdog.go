@@ -33,7 +33,8 @@ func watch(ctx context.Context, timeout time.Duration, n func() uint64, expired 
 	// Looking ten times in the period makes it at most a tenth too long.
 	ticker := time.NewTicker(max(timeout/10, time.Millisecond))
 	defer ticker.Stop()
-	last, since := n(), time.Now()
+	last := n()
+	since := time.Now()
 	for {
 		select {
 		case <-ctx.Done():

@@ -14,7 +14,8 @@ import (
 func startCrashReports(dir string, cfg *config.Config, log *zerolog.Logger) (*crash.Reporter, *measure.Crash) {
 	failure := log.Warn
 	if dir == "" {
-		dir, failure = crash.DefaultDir(), log.Info
+		dir = crash.DefaultDir()
+		failure = log.Info
 	}
 	if dir == "none" {
 		return nil, nil

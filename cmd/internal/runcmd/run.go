@@ -74,7 +74,8 @@ func run(c *cli.Context, assemble Assembler) error {
 	if err != nil {
 		return err
 	}
-	names, overrides := command.SplitLists(c.StringSlice("config"), fileExists), overridesOf(c)
+	names := command.SplitLists(c.StringSlice("config"), fileExists)
+	overrides := overridesOf(c)
 	cfg, problems := loadConfig(names, "", overrides)
 	if len(problems) > 0 {
 		for _, p := range problems {
@@ -120,7 +121,8 @@ func serve(c *cli.Context, assemble Assembler, cfg *config.Config, logs *logging
 	manager := newServiceManager(c.App.ErrWriter)
 	signals, stopSignals := manager.signals()
 	defer stopSignals()
-	files.router, files.manager = router, manager
+	files.router = router
+	files.manager = manager
 	router.OnReloadRequest(files.reload)
 	done := make(chan error, 1)
 	go func() { done <- router.Run(ctx) }()

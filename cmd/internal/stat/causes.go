@@ -16,7 +16,8 @@ import (
 // A router that holds messages is no repetition, since its restart would discard them. A missing receiver is listed even
 // when another problem may explain it, but after that problem.
 func rootCauses(problems []*item) (roots []*item) {
-	explained, listed := make(map[string]bool), make(map[string]bool)
+	explained := make(map[string]bool)
+	listed := make(map[string]bool)
 	for _, i := range problems {
 		for _, cause := range i.problem.explains {
 			explained[cause] = explained[cause] || cause != i.problem.cause
@@ -39,7 +40,7 @@ func rootCauses(problems []*item) (roots []*item) {
 
 // accountsFor reports whether p is the effect itself, or its cause.
 func (p *problem) accountsFor(effect *problem) bool {
-	if p == effect || p.kind == measure.LostRouter && effect.follows(p) {
+	if p == effect || (p.kind == measure.LostRouter && effect.follows(p)) {
 		return true
 	}
 	return effect.cause != "" && (p.cause == effect.cause || slices.Contains(p.explains, effect.cause))

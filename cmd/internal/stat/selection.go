@@ -33,8 +33,10 @@ func (l *Look) selection(v *View) (s management.Selection) {
 	if !exact || !c.asked || c.limit == 0 || v.dropsRows() {
 		return s
 	}
-	if s.OrderBy = l.orderBy(v); s.OrderBy != nil {
-		if s.Top = c.limit; l.tally != nil {
+	s.OrderBy = l.orderBy(v)
+	if s.OrderBy != nil {
+		s.Top = c.limit
+		if l.tally != nil {
 			s.Top += runnersUp
 		}
 	}
@@ -58,7 +60,7 @@ func (v *View) selectable(name string) bool {
 // conditions translates a filter pattern into conditions for routers. If exact is true, they select only the rows that match
 // the pattern. Otherwise they may select more.
 func (v *View) conditions(pattern string) (where []management.Condition, exact bool) {
-	if len(v.names) == 0 || v.exact != nil && v.exact(pattern) != "" {
+	if len(v.names) == 0 || (v.exact != nil && v.exact(pattern) != "") {
 		return nil, false
 	}
 	if slices.ContainsFunc(v.names, func(name string) bool { return !v.selectable(name) }) {
@@ -91,7 +93,7 @@ func (l *Look) orderBy(v *View) (names []string) {
 		if title == routerTitle && c == nil {
 			continue
 		}
-		if c == nil || len(c.needs) == 0 || !v.selectable(c.needs[0]) || names == nil && !c.plainValue() {
+		if c == nil || len(c.needs) == 0 || !v.selectable(c.needs[0]) || (names == nil && !c.plainValue()) {
 			break
 		}
 		name := c.needs[0]
@@ -112,14 +114,15 @@ func (c *Column) plainValue() bool {
 // limit to the rows that match v.neverIdle. A second request reads all other rows, unless the router has ignored the
 // selection and so has sent them already.
 func (v *View) askBusyFirst(ctx context.Context, c management.Caller, q management.Query) iter.Seq2[*management.Page, error] {
-	rest, mayIdle := q, v.neverIdle
+	rest := q
+	mayIdle := v.neverIdle
 	mayIdle.Not = true
 	rest.Selection = management.Selection{Where: append(slices.Clone(q.Where), mayIdle)}
 	q.Where = append(slices.Clone(q.Where), v.neverIdle)
 	return func(yield func(*management.Page, error) bool) {
 		selected := false
 		for p, err := range q.Run(ctx, c) {
-			selected = selected || err == nil && p.Selected
+			selected = selected || (err == nil && p.Selected)
 			if !yield(p, err) || err != nil {
 				return
 			}

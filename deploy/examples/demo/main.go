@@ -102,7 +102,9 @@ func (d *demo) play(ctx context.Context) error {
 	d.out.Printf("%-26s %10s %10s %10s %12s", "", "orders", "reports", "report", "router")
 	d.out.Printf("%-26s %10s %10s %10s %12s", "", "done/s", "sent/s", "backlog", "buffers")
 	for _, step := range steps {
-		start, orders, reports := time.Now(), d.orders.received.Load(), d.reports.sent.Load()
+		start := time.Now()
+		orders := d.orders.received.Load()
+		reports := d.reports.sent.Load()
 		step.begin()
 		goal := d.orders.received.Load() + d.ordersPerStep
 		if err := waitUntil(ctx, func() bool { return d.orders.received.Load() >= goal }); err != nil {
@@ -128,7 +130,8 @@ func (d *demo) finish(ctx context.Context, t *traffic) error {
 	if err := waitUntil(ctx, t.finished.Load); err != nil {
 		return err
 	}
-	sent, received := t.sent.Load(), t.received.Load()
+	sent := t.sent.Load()
+	received := t.received.Load()
 	d.out.Printf("%d of %d %s arrived: %d lost, %d resent, %d duplicated.",
 		received, sent, t.address, sent-received, t.resent.Load(), t.duplicates.Load())
 	if received != sent {

@@ -52,7 +52,7 @@ type PartialRounds struct {
 // that an application has certainly had the job. Otherwise the round counts only once some worker has released the job
 // twice.
 func (p *PartialRounds) Add(missed Missed, refuser uint64, seen bool) (complete bool) {
-	p.confirmed = p.confirmed || refuser != 0 && slices.Contains(p.releasers, refuser)
+	p.confirmed = p.confirmed || (refuser != 0 && slices.Contains(p.releasers, refuser))
 	switch {
 	case !seen && !p.confirmed:
 		p.releasers = slices.Insert(p.releasers[:min(len(p.releasers), maxMissed-1)], 0, refuser)

@@ -94,7 +94,8 @@ func Annotations(outcome messaging.DeliveryState) func(yield func(string, []byte
 	return func(yield func(string, []byte) bool) {
 		_, entries, _ := annotationsOf(outcome)
 		for entry, keyBytes := range eachEntry(entries) {
-			asSymbol, asString := encoding.NewDecoder(entry), encoding.NewDecoder(entry)
+			asSymbol := encoding.NewDecoder(entry)
+			asString := encoding.NewDecoder(entry)
 			key, err := asSymbol.Symbol()
 			if err != nil {
 				key, err = asString.String()
@@ -128,7 +129,8 @@ func selectEntries(outcome messaging.DeliveryState, keep func(entry []byte) bool
 	items := 0
 	for entry := range eachEntry(entries) {
 		if keep(entry) {
-			b, items = append(b, entry...), items+2
+			b = append(b, entry...)
+			items = items + 2
 		}
 	}
 	b = encoding.EndMap(b, mark, items)

@@ -45,7 +45,8 @@ type Message struct {
 func (v Verdict) withFate(f Fate) Verdict {
 	v.Fate = f
 	if v.Loss != Unwanted && !f.failed() {
-		v.Loss, v.IfLast = NotLost, false
+		v.Loss = NotLost
+		v.IfLast = false
 	}
 	return v
 }
@@ -54,7 +55,7 @@ func (v Verdict) withFate(f Fate) Verdict {
 // outcome counts instead.
 func (e End) fate(m Message, outcome *messaging.DeliveryState) Fate {
 	told := e.Told != messaging.StateNone
-	if outcome == nil || told && outcome.Kind != e.Told {
+	if outcome == nil || (told && outcome.Kind != e.Told) {
 		outcome = &messaging.DeliveryState{Kind: e.Told}
 	}
 	awaited := !m.Settled || told || e.Abandoned

@@ -57,7 +57,8 @@ func CutHistory(outcome messaging.DeliveryState) (rest messaging.DeliveryState, 
 	case !counted && outcome.Kind == messaging.StateModified:
 		h.Deliveries = 1
 	case h.Deliveries >= exhausted:
-		h.Exhausted, h.Deliveries = true, h.Deliveries-exhausted
+		h.Exhausted = true
+		h.Deliveries = h.Deliveries - exhausted
 	}
 	return rest, h
 }

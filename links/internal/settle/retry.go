@@ -82,7 +82,7 @@ func NeedsOutcome(o Outgoing) bool {
 	if o.Keep == KeepNot || o.Told {
 		return false
 	}
-	return o.Retries() != 0 || o.ToHop && o.Sent
+	return o.Retries() != 0 || (o.ToHop && o.Sent)
 }
 
 // An Action is what to do with an outgoing delivery.
@@ -155,19 +155,19 @@ func (d Disposition) refused(state messaging.DeliveryState) bool {
 	r, ok := ParseRefusal(state, d.PeerReturns)
 	// The next router passes a worker's failure on unchanged if it could not keep the job, or if the address is not
 	// configured as a work queue there. For a job, that counts as a refusal too.
-	return ok || d.Job && r.Workers == unnamedWorkers && !Has(&state, KeyReturned)
+	return ok || (d.Job && r.Workers == unnamedWorkers && !Has(&state, KeyReturned))
 }
 
 // returned reports whether the next router has returned the message. A next hop without PeerReturns does not indicate
 // whether a receiver has had the message. Its outcomes therefore go to the sender, unless the sender cannot act on them and
 // the message would be lost.
 func (d Disposition) returned(state messaging.DeliveryState) bool {
-	wouldBeLost := d.ToHop && d.SenderSettled || d.AwaitsBroker
-	mayReturn := d.PeerReturns || d.Sent && wouldBeLost
+	wouldBeLost := (d.ToHop && d.SenderSettled) || d.AwaitsBroker
+	mayReturn := d.PeerReturns || (d.Sent && wouldBeLost)
 	if d.Keep == KeepNot || !mayReturn {
 		return false
 	}
-	return state.Kind == messaging.StateReleased || d.Keep >= KeepForLoss && Has(&state, KeyReturned)
+	return state.Kind == messaging.StateReleased || (d.Keep >= KeepForLoss && Has(&state, KeyReturned))
 }
 
 // An Exit says what the end of a link means for the messages that its receiver has not settled.

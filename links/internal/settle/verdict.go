@@ -94,11 +94,11 @@ func OnEnd(e End, m Message, outcome *messaging.DeliveryState) Verdict {
 		v.Missed = e.missed(cmp.Or(e.Told, CountedAs(outcome)))
 		v.Loss = e.loss(outcome)
 	}
-	v.Missed = v.Missed || m.Job && e.Cause == ByLink && !e.Aborted // the job is too large for its worker
+	v.Missed = v.Missed || (m.Job && e.Cause == ByLink && !e.Aborted) // the job is too large for its worker
 	v.Final = v.Missed && e.Cause == ByReceiver && !e.AcceptedEarly
 	if e.Fanout && v.Loss != NotLost {
 		// A multicast message is not lost because one receiver has detached, unless that was its last receiver.
-		v.IfLast = v.Loss == LostNoReceiver || e.Cause == ByLinkEnd && !e.ToRouter
+		v.IfLast = v.Loss == LostNoReceiver || (e.Cause == ByLinkEnd && !e.ToRouter)
 	}
 	return v.withFate(e.fate(m, outcome))
 }
@@ -172,7 +172,8 @@ func (e End) unnoticed() bool {
 // drops it knows the cause, and keeps its own counters. The caller needs to set only the fields Sender, Fanout, Aborted and
 // Expired of e.
 func OnDrop(e End, m Message, outcome *messaging.DeliveryState) Verdict {
-	sender, fanout := e.Sender, e.Fanout
+	sender := e.Sender
+	fanout := e.Fanout
 	v := Verdict{Report: sender != Presettled}
 	switch {
 	case sender == Resends, sender == PresettledUpstream:

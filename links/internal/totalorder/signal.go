@@ -73,7 +73,8 @@ func Decode(d *encoding.Decoder) (g Signal, ok bool) {
 	g.ID, errs[0] = list.Ulong()
 	g.Number, errs[1] = list.Ulong()
 	verb, errs[2] = list.Uint()
-	if g.Verb = Verb(verb); n > 3 && !list.IsNull() {
+	g.Verb = Verb(verb)
+	if n > 3 && !list.IsNull() {
 		g.Unordered, errs[3] = list.Bool()
 	}
 	return g, errs == [4]error{}

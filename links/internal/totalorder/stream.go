@@ -129,7 +129,7 @@ func (s *Stream[K]) Review(now int64) {
 	switch s.state {
 	case Placing:
 		p := s.router.Survey()
-		if p.Waiting || p.Gone && !s.root || slices.ContainsFunc(p.Next, s.isSilent) {
+		if p.Waiting || (p.Gone && !s.root) || slices.ContainsFunc(p.Next, s.isSilent) {
 			return
 		}
 		s.step(allPlaced)
@@ -177,13 +177,15 @@ func (s *Stream[K]) FromPrevious(g Signal, now int64) {
 func (s *Stream[K]) handleDownward(g Signal, now int64) {
 	switch {
 	case g.Verb == Ask && s.step(asked):
-		s.depth, s.askedAt = g.Number, now
+		s.depth = g.Number
+		s.askedAt = now
 		s.passDown(Here, g)
 		s.Review(now)
 	case g.Verb == Go && g.Number > MaxNumber && s.state == Offered:
 		s.router.Abort()
 	case g.Verb == Go && s.step(numbered):
-		s.number, s.roundTrip = g.Number, now-s.askedAt
+		s.number = g.Number
+		s.roundTrip = now - s.askedAt
 		s.passDown(Bid, g)
 		s.router.Commit(g.Number)
 	}

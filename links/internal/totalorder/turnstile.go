@@ -42,7 +42,7 @@ func (k *Ticket[T]) before(o *Ticket[T]) bool {
 	if k.number == o.number && k.ID == o.ID {
 		return o.state == kept
 	}
-	return k.number < o.number || k.number == o.number && k.ID < o.ID
+	return k.number < o.number || (k.number == o.number && k.ID < o.ID)
 }
 
 // Has reports whether the stream with this id has a ticket here that is neither used nor a placeholder.
@@ -58,7 +58,8 @@ func (t *Turnstile[T]) Enter(k *Ticket[T]) { t.tickets = append(t.tickets, k) }
 func (t *Turnstile[T]) Bid(k *Ticket[T]) uint64 {
 	if k.state == unnumbered {
 		t.clock++
-		k.number, k.state = t.clock, proposed
+		k.number = t.clock
+		k.state = proposed
 	}
 	return k.number
 }

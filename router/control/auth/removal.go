@@ -55,7 +55,8 @@ func (u *Users) trackRemovals(now *content, data []byte, file fs.FileInfo) {
 	r := &u.removals
 	if digest := sha256.Sum256(data); digest != r.digest {
 		if r.missing == nil {
-			r.missing, r.unknown = map[string]bool{}, len(data) == 0
+			r.missing = map[string]bool{}
+			r.unknown = len(data) == 0
 		}
 		for name := range u.users {
 			r.missing[name] = true
@@ -109,14 +110,16 @@ func (u *Users) confirmRemovals() {
 		r.timer.Reset(removalDelay)
 		return
 	}
-	if r.timer = nil; digest == r.digest {
+	r.timer = nil
+	if digest == r.digest {
 		r.confirm()
 	}
 }
 
 func (r *removals) confirm() {
 	clear(r.missing)
-	if r.unknown = false; r.notify != nil {
+	r.unknown = false
+	if r.notify != nil {
 		r.notify()
 	}
 }

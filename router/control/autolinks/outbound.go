@@ -24,7 +24,8 @@ func (u *outbound) count(cfg *config.AutoLink, self address.Identity, n int) {
 		u.changed = make(map[string]struct{})
 	}
 	text := cfg.Serves(self).Text
-	if u.links[text] += n; u.links[text] == 0 {
+	u.links[text] += n
+	if u.links[text] == 0 {
 		delete(u.links, text)
 	}
 	u.changed[text] = struct{}{}

@@ -26,7 +26,8 @@ func (a *Agent) place(jobs []job) (ready []job) {
 	}
 	a.unplaced = slices.DeleteFunc(a.unplaced, func(j job) bool {
 		at, err := j.lease.Result()
-		if j.at = at; at != nil {
+		j.at = at
+		if at != nil {
 			ready = append(ready, j)
 		} else if err != nil {
 			a.tell(Ended{Pair: j.pair(), Why: err.Description})

@@ -20,9 +20,11 @@ type queueKey struct {
 // index adds an auto-link to a.queues, or removes it if present is false. The caller holds a.mu. Readers hold the lock of a
 // connection and so cannot take a.mu, which is why a stored map is replaced and never changed.
 func (a *Agent) index(id uint64, cfg *config.AutoLink, present bool) {
-	key, next := queueKey{cfg.Serves(a.identity), cfg.In}, map[uint64]config.AutoLink{}
+	key := queueKey{cfg.Serves(a.identity), cfg.In}
+	next := map[uint64]config.AutoLink{}
 	maps.Copy(next, a.serving(key))
-	if delete(next, id); present {
+	delete(next, id)
+	if present {
 		next[id] = *cfg
 	} else {
 		a.kinds.Delete(id)

@@ -23,19 +23,27 @@ func attachFrame(cfg *config.AutoLink, router string, kind nodeKind) (attach *fr
 		capabilities = append(capabilities, capQueue)
 	}
 	attach = qd.Attach(amqp.RoleSender, "", "")
-	durable, expiry := durabilities[cfg.Durability], transport.Expiry
+	durable := durabilities[cfg.Durability]
+	expiry := transport.Expiry
 	if durable != 0 {
 		// The container finds the terminus again by the name of the link (§2.6.1).
-		attach.Name, expiry = router+"/"+cfg.Key(), "never"
+		attach.Name = router + "/" + cfg.Key()
+		expiry = "never"
 	}
 	if !cfg.In {
 		t := attach.Target.Target
-		t.Address, t.Capabilities, t.Durable, t.ExpiryPolicy = cfg.At(), capabilities, durable, expiry
+		t.Address = cfg.At()
+		t.Capabilities = capabilities
+		t.Durable = durable
+		t.ExpiryPolicy = expiry
 		return attach, nil
 	}
 	attach.Role = amqp.RoleReceiver
 	s := attach.Source
-	s.Address, s.Capabilities, s.Durable, s.ExpiryPolicy = cfg.At(), capabilities, durable, expiry
+	s.Address = cfg.At()
+	s.Capabilities = capabilities
+	s.Durable = durable
+	s.ExpiryPolicy = expiry
 	s.Filter, err = cfg.FilterSet()
 	return attach, err
 }

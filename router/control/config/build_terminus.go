@@ -34,7 +34,8 @@ func (b *builder) terminus(e *entity, a *AutoLink) {
 		}
 	}
 	text, err := json.Marshal(g.value.plain())
-	if a.Filters = string(text); err == nil {
+	a.Filters = string(text)
+	if err == nil {
 		_, err = a.FilterSet()
 	}
 	if err != nil {
@@ -99,7 +100,8 @@ func filterValue(v any, symbols bool) any {
 	case map[string]any:
 		m := make(encoding.Map, len(v))
 		for i, k := range slices.Sorted(maps.Keys(v)) {
-			if m[i].Key, m[i].Value = k, filterValue(v[k], false); symbols {
+			m[i].Key, m[i].Value = k, filterValue(v[k], false)
+			if symbols {
 				m[i].Key = amqp.Symbol(k)
 			}
 		}

@@ -75,7 +75,8 @@ func (f field) set(v reflect.Value, e *entity) {
 	case *map[string]any:
 		*to = e.get(name).value.plain().(map[string]any)
 	case *[]string:
-		if *to = e.list(name); f.option == "words" {
+		*to = e.list(name)
+		if f.option == "words" {
 			*to = words(e.text(name))
 		}
 	default:
@@ -118,13 +119,15 @@ func (f field) get(v reflect.Value) any {
 
 // differences returns the names of the attributes in which two entities differ.
 func differences[T any](e *schema.Entity, old, now *T) (names []string) {
-	a, b := reflect.ValueOf(old).Elem(), reflect.ValueOf(now).Elem()
+	a := reflect.ValueOf(old).Elem()
+	b := reflect.ValueOf(now).Elem()
 	for _, f := range fieldsOf(e, a.Type()) {
-		x, y := a.FieldByIndex(f.index), b.FieldByIndex(f.index)
+		x := a.FieldByIndex(f.index)
+		y := b.FieldByIndex(f.index)
 		if f.option == "address" && strings.Trim(x.String(), "./") == strings.Trim(y.String(), "./") {
 			continue
 		}
-		if equal := x.Type().Comparable() && x.Equal(y) || reflect.DeepEqual(x.Interface(), y.Interface()); !equal ||
+		if equal := (x.Type().Comparable() && x.Equal(y)) || reflect.DeepEqual(x.Interface(), y.Interface()); !equal ||
 			isFixed(old, f.attr.Name) != isFixed(now, f.attr.Name) {
 			names = append(names, f.attr.Name)
 		}

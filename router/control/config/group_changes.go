@@ -14,7 +14,8 @@ func GroupChanges(old, now *Vhost) (changes []Change) {
 	for i := range old.Groups {
 		c := Change{Section: "group", Name: old.Groups[i].Name}
 		if at := find(now, c.Name); at >= 0 {
-			if c.Attributes = groupDifferences(&old.Groups[i], &now.Groups[at]); c.Attributes == nil {
+			c.Attributes = groupDifferences(&old.Groups[i], &now.Groups[at])
+			if c.Attributes == nil {
 				continue
 			}
 		}
@@ -39,7 +40,7 @@ func groupDifferences(a, b *Group) []string {
 		names = append(names, "allowUserIdProxy")
 	}
 	forPatterns := func(list, patterns string, was, is bool) {
-		if i := slices.Index(names, list); was != is || is && i >= 0 {
+		if i := slices.Index(names, list); was != is || (is && i >= 0) {
 			names = append(slices.DeleteFunc(names, func(name string) bool { return name == list && was && is }), patterns)
 		}
 	}

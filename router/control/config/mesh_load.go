@@ -39,7 +39,8 @@ func LoadWithMesh(paths []string, opts Options) (*Config, Problems) {
 		sections := readFile(path, l.reporter)
 		if mesh != nil || !onlyForMesh(sections) {
 			local = append(local, sections...)
-			r.mistakes, r.warnings = append(r.mistakes, l.mistakes...), append(r.warnings, l.warnings...)
+			r.mistakes = append(r.mistakes, l.mistakes...)
+			r.warnings = append(r.warnings, l.warnings...)
 			continue
 		}
 		m, _, problems := l.load(path, sections)
@@ -157,7 +158,8 @@ func (l *meshLoader) takeSite(s *section) string {
 }
 
 func (l *meshLoader) addUser(s section) {
-	u, seen := MeshUser{Pos: s.pos}, map[string]bool{}
+	u := MeshUser{Pos: s.pos}
+	seen := map[string]bool{}
 	for _, a := range s.attrs {
 		switch v := a.value; {
 		case a.name != "name" && a.name != "password":
@@ -190,7 +192,8 @@ const (
 // checkUsers reports duplicate users, and more users than fit into a mesh configuration. It calculates the size in advance,
 // because hashing so many passwords would take minutes.
 func (l *meshLoader) checkUsers() {
-	definedAt, size := map[string]Position{}, usersHeaderBytes
+	definedAt := map[string]Position{}
+	size := usersHeaderBytes
 	for i, u := range l.users {
 		size += len(u.Name) + userBytes
 		if size > meshdir.MaxVerifiers {

@@ -47,7 +47,8 @@ func (c *Config) WithStoredMesh() (*Config, Problems) {
 	var first Problems
 	for _, d := range stored.Candidates() {
 		m, err := DecodeMesh(d)
-		merged, problems := (*Config)(nil), Problems(nil)
+		merged := (*Config)(nil)
+		problems := Problems(nil)
 		if err != nil {
 			problems = Problems{{Pos: Position{File: string(dir)}, Text: err.Error()}}
 		} else if merged, problems = c.WithMesh(m); merged != nil {
@@ -71,7 +72,8 @@ func (c *Config) WithStoredMesh() (*Config, Problems) {
 // are conflicts with the local sections, and name the positions of both sections.
 func (c *Config) WithMesh(m *Mesh) (*Config, Problems) {
 	local := cmp.Or(c.Local, &localSections{warnings: c.Warnings})
-	opts, r := Options{ID: c.Router.ID, Elsewhere: true}, new(reporter)
+	opts := Options{ID: c.Router.ID, Elsewhere: true}
+	r := new(reporter)
 	shared := withoutRepeats(m.sectionsAt(c.Router.ID), local.sections, r)
 	// The local sections come last, because a conflict is reported at the later section, and the local section is the one
 	// that can be corrected at this site.
@@ -82,8 +84,10 @@ func (c *Config) WithMesh(m *Mesh) (*Config, Problems) {
 	if problems := routeConflicts(both.LinkRoutes, m); problems != nil {
 		return nil, problems
 	}
-	next, old := *c, c.Mesh
-	next.Mesh, next.Local = m, local
+	next := *c
+	old := c.Mesh
+	next.Mesh = m
+	next.Local = local
 	next.Addresses = replaceShared(c.Addresses, old, both.Addresses, m, func(a Address) Position { return a.Pos })
 	next.Exchanges = replaceShared(c.Exchanges, old, both.Exchanges, m, func(x Exchange) Position { return x.Pos })
 	next.Bindings = replaceShared(c.Bindings, old, both.Bindings, m, func(b Binding) Position { return b.Pos })
@@ -121,7 +125,8 @@ func (m *Mesh) sectionsAt(site string) (sections []section) {
 		case s.Name == "exchange" && s.get(siteAttribute) != site:
 		case s.Name == "binding" && siteOf[s.get("exchangeName")] != site:
 		default:
-			values, pos := maps.Clone(s.Values), m.position(s)
+			values := maps.Clone(s.Values)
+			pos := m.position(s)
 			delete(values, siteAttribute)
 			sections = append(sections, section{name: s.Name, pos: pos, attrs: valueOf(values, pos).attrs})
 		}

@@ -48,7 +48,8 @@ func (m *Mesh) Settings() map[string]map[string]string {
 		if s.Name == userSection {
 			continue
 		}
-		attrs, settings := valueOf(s.Values, Position{}).attrs, map[string]string{}
+		attrs := valueOf(s.Values, Position{}).attrs
+		settings := map[string]string{}
 		flattenSettings(settings, "", attrs)
 		all[entityName(section{name: s.Name, attrs: attrs})] = settings
 	}

@@ -50,7 +50,7 @@ type secretTracker struct {
 // noteName must be called for the names of a file in their order, before any problem with the name is reported.
 func (t *secretTracker) noteName(name string, pos Position) {
 	secret := secretName().FindStringSubmatch(name)
-	mayBePart := t.afterSecret || secret != nil && secret[1] != ""
+	mayBePart := t.afterSecret || (secret != nil && secret[1] != "")
 	// After many suspects the file cannot be valid, and the slow comparison of names is skipped.
 	suspect := mayBePart && (t.hides(pos) || len(t.suspects) > maxMistakes || !resemblesName(name))
 	t.afterSecret = suspect || secret != nil

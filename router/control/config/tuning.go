@@ -36,5 +36,5 @@ func isFixed(entity any, attribute string) bool {
 }
 
 func (f FixedLimits) has(attribute string) bool {
-	return attribute == "sessionBytes" && f.SessionBytes || attribute == "linkBytes" && f.LinkBytes || attribute == "linkCapacity" && f.LinkCapacity
+	return (attribute == "sessionBytes" && f.SessionBytes) || (attribute == "linkBytes" && f.LinkBytes) || (attribute == "linkCapacity" && f.LinkCapacity)
 }

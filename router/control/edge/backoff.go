@@ -33,7 +33,8 @@ func (e *Engine) restartDeniedBackoffs() {
 	for key, s := range e.addresses {
 		for d, b := range s.backoff {
 			if b != nil && b.denied && e.backsOff(s, uplink.Direction(d)) {
-				b.until, b.delay = e.now.Add(lostTime), lostTime
+				b.until = e.now.Add(lostTime)
+				b.delay = lostTime
 				e.awaitBackoffs(key, s)
 			}
 		}
@@ -47,7 +48,8 @@ type endDiscovery struct{ key string }
 func (endDiscovery) action() {}
 
 func (e *Engine) lost(ev Lost, isDenied bool) {
-	s, d := e.proxy(ev.Uplink, ev.Proxy), ev.Proxy.Direction
+	s := e.proxy(ev.Uplink, ev.Proxy)
+	d := ev.Proxy.Direction
 	if s == nil {
 		return
 	}

@@ -56,7 +56,8 @@ func (a *Agent) watchUplink(now time.Time) time.Time {
 	if now.Before(a.failoverAt) {
 		return a.failoverAt
 	}
-	if a.failoverAt = (time.Time{}); a.standbyAnswered(active) {
+	a.failoverAt = (time.Time{})
+	if a.standbyAnswered(active) {
 		err := amqp.Errorf(amqp.CondConnectionForced, "the interior router has not responded for %v, so this edge router uses another uplink", a.maxSilence)
 		active.Conn.Do(func(c *transport.Conn) { c.Close(err) })
 	}

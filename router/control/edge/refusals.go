@@ -66,7 +66,8 @@ func reason(refusal *amqp.Error) string {
 func (a *Agent) keepReason(n news) {
 	lost, isLost := n.event.(Lost)
 	if ev, ok := n.event.(denied); ok {
-		lost, isLost = ev.Lost, true
+		lost = ev.Lost
+		isLost = true
 	}
 	if s := a.engine.proxy(lost.Uplink, lost.Proxy); isLost && s != nil && n.refusal != nil {
 		s.backoff[lost.Proxy.Direction].reason = reason(n.refusal)

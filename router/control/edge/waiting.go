@@ -48,9 +48,11 @@ type waitingProxies struct {
 }
 
 func (e *Engine) setRoom(s *state, d uplink.Direction, to roomState) {
-	w, was := &e.waiting, s.room[d] != needsNone
+	w := &e.waiting
+	was := s.room[d] != needsNone
 	set(&was, to != needsNone, &w.count)
-	if s.room[d] = to; w.count == 0 {
+	s.room[d] = to
+	if w.count == 0 {
 		*w = waitingProxies{}
 	}
 }
@@ -59,7 +61,8 @@ func (e *Engine) setRoom(s *state, d uplink.Direction, to roomState) {
 func (e *Engine) awaitRoom(p uplink.Proxy, s *state) {
 	w := &e.waiting
 	e.setRoom(s, p.Direction, waitsForRoom)
-	if w.queue = append(w.queue, p); w.probeAt.IsZero() {
+	w.queue = append(w.queue, p)
+	if w.probeAt.IsZero() {
 		w.interval, w.probeAt = minProbeInterval, e.now.Add(minProbeInterval)
 	}
 	e.queue(p.Key, s) // it may not be wanted any more

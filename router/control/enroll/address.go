@@ -47,21 +47,24 @@ func ParseAddress(text string) (Address, error) {
 	if err != nil || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
 		return Address{}, invalid
 	}
-	a, port := Address{Host: u.Hostname(), Path: cmp.Or(u.Path, "/")}, DefaultPort
+	a := Address{Host: u.Hostname(), Path: cmp.Or(u.Path, "/")}
+	port := DefaultPort
 	switch {
 	case u.Scheme == "amqps" && a.Path == "/":
 		a.Path = ""
 	case u.Scheme == "ws" || u.Scheme == "http":
-		a.Scheme, port = "ws", "80"
+		a.Scheme = "ws"
+		port = "80"
 	case u.Scheme == "wss" || u.Scheme == "https":
-		a.Scheme, port = "wss", "443"
+		a.Scheme = "wss"
+		port = "443"
 	default:
 		return Address{}, invalid
 	}
 	a.Port = cmp.Or(u.Port(), port)
 	ip, _ := netip.ParseAddr(a.Host)
-	isHost := ip.IsValid() && !ip.IsUnspecified() && ip.Zone() == "" || validHost.MatchString(a.Host)
-	if n, err := strconv.ParseUint(a.Port, 10, 16); err != nil || n == 0 || !isHost || a.Path != "" && !validPath.MatchString(a.Path) || len(a.String()) > maxAddress {
+	isHost := (ip.IsValid() && !ip.IsUnspecified() && ip.Zone() == "") || validHost.MatchString(a.Host)
+	if n, err := strconv.ParseUint(a.Port, 10, 16); err != nil || n == 0 || !isHost || (a.Path != "" && !validPath.MatchString(a.Path)) || len(a.String()) > maxAddress {
 		return Address{}, invalid
 	}
 	return a, nil
@@ -85,7 +88,8 @@ func (a Address) MarshalText() ([]byte, error) { return []byte(a.String()), nil 
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (a *Address) UnmarshalText(text []byte) (err error) {
-	if *a = (Address{}); len(text) > 0 {
+	*a = (Address{})
+	if len(text) > 0 {
 		*a, err = ParseAddress(string(text))
 	}
 	return err

@@ -62,7 +62,7 @@ func (d Dir) InitWith(name string, at Address, lifetime time.Duration, clientHos
 	a, err := d.loadAuthority(l)
 	switch {
 	case err != nil:
-	case a.Sites == nil && (l.holder != name || l.sites != nil && l.sites[0].Address != at):
+	case a.Sites == nil && (l.holder != name || (l.sites != nil && l.sites[0].Address != at)):
 		err = d.occupied(CRLFile)
 	case a.Sites == nil:
 		first := &record{Site: Site{Name: name, Role: Interior, Address: at}}
@@ -174,10 +174,12 @@ func (d Dir) decide(r *record, t trust, q *request) (v decision, err error) {
 	}
 	// A client gets a certificate from the next CA at once, because only routers verify it, and they already trust that CA.
 	// A site also presents its certificate to other parties, so it gets such a certificate only on request.
-	v.joining, v.next = !sameKey, t.next != nil && (q.Next && sameKey || !validRole(r.Role))
-	der, issuer := r.Certificate, t.ca
+	v.joining, v.next = !sameKey, t.next != nil && ((q.Next && sameKey) || !validRole(r.Role))
+	der := r.Certificate
+	issuer := t.ca
 	if v.next {
-		der, issuer = r.NextCertificate, t.next
+		der = r.NextCertificate
+		issuer = t.next
 	}
 	if der != nil {
 		if v.current, err = x509.ParseCertificate(der); err != nil {
@@ -206,7 +208,8 @@ type index struct {
 func (a *authority) index() index {
 	x := index{a.trust, make(map[string]*record, len(a.Sites)), map[Address]*record{}}
 	for _, r := range a.Sites {
-		if x.byName[r.Name] = r; r.State == joined && r.Address.Host != "" {
+		x.byName[r.Name] = r
+		if r.State == joined && r.Address.Host != "" {
 			x.byAddress[r.Address] = r
 		}
 	}
@@ -253,9 +256,11 @@ func (a *authority) issue(r *record, key crypto.PublicKey, next bool) ([]byte, e
 	if serial, ok := parseSerial(r.serial()); ok {
 		previous = &x509.Certificate{SerialNumber: serial}
 	}
-	ca, signer := a.ca, a.key
+	ca := a.ca
+	signer := a.key
 	if next {
-		ca, signer = a.next, a.nextKey
+		ca = a.next
+		signer = a.nextKey
 	}
 	der, err := x509.CreateCertificate(rand.Reader, siteTemplate(r.Site, nextSerial(previous), time.Duration(a.LifetimeSeconds)*time.Second), ca, key, signer)
 	if err != nil {
@@ -265,11 +270,13 @@ func (a *authority) issue(r *record, key crypto.PublicKey, next bool) ([]byte, e
 	if err != nil {
 		return nil, err
 	}
-	if r.State = joined; !next {
+	r.State = joined
+	if !next {
 		r.record(c)
 		return der, a.save()
 	}
-	if r.NextCertificate = der; r.Certificate == nil {
+	r.NextCertificate = der
+	if r.Certificate == nil {
 		r.KeyDigest, r.Expires = keyDigest(key), c.NotAfter.UTC()
 	}
 	r.addSerial(c)

@@ -35,7 +35,8 @@ func (d Dir) newCache() *registryCache {
 	}
 	c.stamp = filewatch.NewStamp(d.Path(registryFile), d.Path(CRLFile), d.Path(CAFile), d.Path(caKeyFile), d.Path(nextKeyFile), d.Path(versionFile))
 	c.err = d.withAuthority(func(a *authority) error {
-		c.sites, c.crl = a.index(), a.crl
+		c.sites = a.index()
+		c.crl = a.crl
 		c.lifetime = time.Duration(a.LifetimeSeconds) * time.Second
 		return nil
 	})

@@ -71,7 +71,8 @@ func (d Dir) JoinClient(ctx context.Context, t Token, o JoinOptions) (s ClientSt
 	if err != nil {
 		return s, err
 	}
-	server, ca := p.TLS.PeerCertificates[0], p.TLS.PeerCertificates[1]
+	server := p.TLS.PeerCertificates[0]
+	ca := p.TLS.PeerCertificates[1]
 	m, err := roundTrip(ctx, p.Conn, q)
 	if err != nil {
 		return s, err
@@ -120,7 +121,7 @@ func (d Dir) RenewClient(ctx context.Context, o JoinOptions) (s ClientStatus, er
 			s.GoneHosts, s.NewHosts = r.gone(l, o.Via), r.added(l)
 			return s, err
 		}
-		if first == nil || errors.Is(first, ErrConnect) && !errors.Is(err, ErrConnect) { // a server's answer is more informative
+		if first == nil || (errors.Is(first, ErrConnect) && !errors.Is(err, ErrConnect)) { // a server's answer is more informative
 			first = err
 		}
 	}
@@ -219,7 +220,8 @@ func (d Dir) storeClient(name string, key crypto.Signer, der []byte, l *crl, via
 	state := clientState{versioned: versioned{formatVersion}, Via: via, CRLNumber: l.Number.Int64()}
 	s = ClientStatus{Name: name, Expires: cert.NotAfter}
 	for _, at := range l.clientHosts() {
-		if s.Host = cmp.Or(s.Host, at.hostPort()); at != via {
+		s.Host = cmp.Or(s.Host, at.hostPort())
+		if at != via {
 			state.Others = append(state.Others, at)
 		}
 	}

@@ -92,7 +92,8 @@ func parseCRL(der []byte, ca *x509.Certificate) (*crl, error) {
 		if err := e.check(); err != nil {
 			return nil, err
 		}
-		if l.byName[e.Name] = e; !validRole(e.Role) {
+		l.byName[e.Name] = e
+		if !validRole(e.Role) {
 			continue
 		}
 		if e.State == joined {
@@ -122,7 +123,8 @@ func (l *crl) readRoster() (r roster, err error) {
 	if json.Unmarshal(l.extension(oidSites), &sites) != nil || len(sites) == 0 {
 		return r, errNoSites
 	}
-	l.legacy, r.Holder = true, sites[0].Name
+	l.legacy = true
+	r.Holder = sites[0].Name
 	for _, s := range sites {
 		e := entry{Site: s}
 		if s.State == joined {
@@ -165,7 +167,7 @@ func (l *crl) revokes(c *x509.Certificate) bool {
 		if role == listenerRole {
 			e = l.byName[strings.TrimSuffix(name, listenerName(""))]
 		}
-		return e == nil || e.State != joined || e.Role != role && role != listenerRole || !bytes.Equal(e.Key, keyDigest(c.PublicKey))
+		return e == nil || e.State != joined || (e.Role != role && role != listenerRole) || !bytes.Equal(e.Key, keyDigest(c.PublicKey))
 	}
 	return e != nil && namesIssuer(c, l.ca, l.next) && e.supersedes(c)
 }

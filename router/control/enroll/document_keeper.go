@@ -233,7 +233,8 @@ func (k *documentKeeper) report(version, newest int64, refusal error) {
 		next.Since = last.Since
 	}
 	close(k.changed)
-	k.status, k.changed = next, make(chan struct{})
+	k.status = next
+	k.changed = make(chan struct{})
 	k.mu.Unlock()
 	switch log := &k.member.opts.Log; {
 	case refusal == nil && (last.Version != version || last.Failure != ""):

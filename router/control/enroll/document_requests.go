@@ -81,7 +81,8 @@ func (d Dir) Await(ctx context.Context, version int64) ([]SiteAnswer, error) {
 func answersOf(replies []overlay.Reply) []SiteAnswer {
 	answers := make([]SiteAnswer, len(replies))
 	for i, r := range replies {
-		a, err := &answers[i], r.Err
+		a := &answers[i]
+		err := r.Err
 		if err == nil {
 			err = json.Unmarshal(r.Body, a)
 		}
@@ -141,7 +142,8 @@ func (k *documentKeeper) await(ctx context.Context, version int64) DocumentStatu
 	defer cancel()
 	for {
 		k.mu.Lock()
-		status, changed := k.status, k.changed
+		status := k.status
+		changed := k.changed
 		k.mu.Unlock()
 		if status.Newest >= version && status.Failure != errNoVerifiers.Error() {
 			return status
@@ -213,7 +215,7 @@ func (k *documentKeeper) findLagging(ctx context.Context, version int64) (found 
 	self, _ := Identity(k.member.cert.Load())
 	body, _ := json.Marshal(statusRequest{Version: version})
 	for _, a := range answersOf(k.member.node.Ask(ctx, overlay.Request{Kind: statusKind, To: overlay.ToAll, Body: body})) {
-		if a.Site != self && (a.Reach == TooOld || a.Reach == Answered && a.Version < version) {
+		if a.Site != self && (a.Reach == TooOld || (a.Reach == Answered && a.Version < version)) {
 			found = append(found, LaggingSite{a, version, time.Now()})
 		}
 	}

@@ -65,7 +65,8 @@ func (s Documents) Applied() int64 { return s.applied }
 
 // Candidates returns the documents that the router should try to put in force, best first.
 func (s Documents) Candidates() []*Document {
-	newest, applied := s.Newest(), s.Find(s.applied)
+	newest := s.Newest()
+	applied := s.Find(s.applied)
 	switch {
 	case newest == nil:
 		return nil

@@ -72,7 +72,7 @@ func keyDigest(key crypto.PublicKey) []byte {
 }
 
 func (e *entry) check() error {
-	if _, ok := parseSerial(e.Serial); !ok && e.Serial != "" || e.State != joined && e.State != revoked {
+	if _, ok := parseSerial(e.Serial); (!ok && e.Serial != "") || (e.State != joined && e.State != revoked) {
 		return errors.New("the CRL has an invalid entry")
 	}
 	return checkName(e.Name)
@@ -81,7 +81,7 @@ func (e *entry) check() error {
 // supersedes reports whether c, which has the entry's name, belongs to an earlier site of that name or to one that was
 // revoked by name. That holds also if the CA has lost the certificate's serial number.
 func (e *entry) supersedes(c *x509.Certificate) bool {
-	other := e.State == revoked || e.Serial != "" && e.Serial != serialOf(c)
+	other := e.State == revoked || (e.Serial != "" && e.Serial != serialOf(c))
 	return other && issuedAt(c)+stamp(time.Second.Milliseconds()) <= e.Since
 }
 

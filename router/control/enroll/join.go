@@ -65,7 +65,8 @@ func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 		return Site{}, err
 	}
 	defer closeWith(ctx, p.Conn)()
-	server, ca := p.TLS.PeerCertificates[0], p.TLS.PeerCertificates[1]
+	server := p.TLS.PeerCertificates[0]
+	ca := p.TLS.PeerCertificates[1]
 	q := &request{Guessed: o.Address.Host == "" && o.Address.Port != "" && o.Proxy == nil && o.Via.Scheme == ""}
 	if q.Guessed {
 		o.Address = guessAddress(p.Conn, o.Address.Port)
@@ -205,7 +206,8 @@ func (o *JoinOptions) connect(ctx context.Context, trust func([]*x509.Certificat
 	case "ws":
 		d.TunnelTLS = pinned
 	case "wss":
-		d.TLS, d.TunnelTLS = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: o.Via.Host, RootCAs: o.HTTPSRoots}, pinned
+		d.TLS = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: o.Via.Host, RootCAs: o.HTTPSRoots}
+		d.TunnelTLS = pinned
 	}
 	p, err := dial(ctx, d, o.Via.hostPort(), protoEnroll)
 	switch {

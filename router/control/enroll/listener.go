@@ -227,10 +227,12 @@ func (m *Member) ClientListenerTLS(auth tls.ClientAuthType) *tls.Config {
 			return nil, err
 		}
 		c = c.Clone()
-		c.Certificates, c.SessionTicketsDisabled = []tls.Certificate{*own}, true
+		c.Certificates = []tls.Certificate{*own}
+		c.SessionTicketsDisabled = true
 		if slices.Contains(hello.SupportedProtos, protoEnroll) {
 			l, _ := m.current()
-			c.Certificates[0].Certificate, c.NextProtos = [][]byte{own.Leaf.Raw, l.ca.Raw}, []string{protoEnroll}
+			c.Certificates[0].Certificate = [][]byte{own.Leaf.Raw, l.ca.Raw}
+			c.NextProtos = []string{protoEnroll}
 		} else {
 			acceptClients(c, auth)
 		}

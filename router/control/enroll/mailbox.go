@@ -69,7 +69,8 @@ func (d Dir) Ask(ctx context.Context, q overlay.Request) ([]overlay.Reply, error
 		return nil, fmt.Errorf("a request of %d bytes exceeds the limit of %d", size, overlay.MaxSize)
 	}
 	id := rand.Text()
-	request, reply := d.Path(id+requestSuffix), d.Path(id+replySuffix)
+	request := d.Path(id + requestSuffix)
+	reply := d.Path(id + replySuffix)
 	if err := files.Create(request, encodeJSON(c), fileMode); err != nil {
 		return nil, err
 	}

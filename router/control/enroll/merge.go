@@ -32,7 +32,8 @@ func (l *crl) merge(other *crl) (news []entry, displaced []string) {
 		}
 		merged, loser, changed := mergeEntries(ours.revokedBy(other), theirs.revokedBy(l), other.legacy)
 		if loser != "" && !l.serials[loser] && !other.serials[loser] {
-			displaced, changed = append(displaced, loser), true
+			displaced = append(displaced, loser)
+			changed = true
 		}
 		if changed || merged.State != listed.State || merged.Serial != listed.Serial {
 			news = append(news, merged)
@@ -46,7 +47,8 @@ func (l *crl) merge(other *crl) (news []entry, displaced []string) {
 // same name.
 func (e entry) identifiedAs(known entry, own *crl) entry {
 	if e.State == joined && e.Serial == "" && known.Serial != "" && !own.serials[known.Serial] {
-		e.Serial, e.Key = known.Serial, known.Key
+		e.Serial = known.Serial
+		e.Key = known.Key
 	}
 	return e
 }
@@ -71,8 +73,10 @@ func mergeEntries(ours, theirs entry, legacy bool) (merged entry, loser string, 
 		return ours, theirs.Serial, false
 	case theirs.State == revoked:
 		later := theirs.Since > ours.Since && !legacy
-		if ours.State = revoked; later {
-			ours.Since, ours.Invitation = theirs.Since, theirs.Invitation
+		ours.State = revoked
+		if later {
+			ours.Since = theirs.Since
+			ours.Invitation = theirs.Invitation
 		}
 		return ours, "", later
 	case ours.State == revoked:

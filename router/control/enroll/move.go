@@ -58,14 +58,15 @@ func (d Dir) moveOnce(ctx context.Context, to string) error {
 	var sent *authority
 	var p parcel
 	err := d.withAuthority(func(a *authority) error {
-		if sent = a; a.holder == to {
+		sent = a
+		if a.holder == to {
 			return nil
 		}
 		p = a.pack()
 		p.Made = a.crl.number().next()
 		return a.canHold(to)
 	})
-	if _, l, _ := d.readTrust(); l != nil && l.holder == to && !d.Has(registryFile) || err == nil && sent.holder == to {
+	if _, l, _ := d.readTrust(); (l != nil && l.holder == to && !d.Has(registryFile)) || (err == nil && sent.holder == to) {
 		return nil // the CA is at that site already
 	}
 	if err != nil {
@@ -181,7 +182,8 @@ func (m *Member) serveStage(_ context.Context, r overlay.Request) ([]byte, error
 	if len(r.Body) == 0 || len(r.Body) <= int(r.Body[0]) {
 		return nil, errSignature
 	}
-	signature, sealed := r.Body[1:1+int(r.Body[0])], r.Body[1+int(r.Body[0]):]
+	signature := r.Body[1 : 1+int(r.Body[0])]
+	sealed := r.Body[1+int(r.Body[0]):]
 	if err := l.verify(kindStage, sealed, signature); err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ import (
 // holdsName reports whether the record reserves its name. A site keeps its name even when revoked, as policies may still
 // list it.
 func (r *record) holdsName() bool {
-	return r.State != revoked || r.Role != Client && (r.Certificate != nil || r.serial() != "")
+	return r.State != revoked || (r.Role != Client && (r.Certificate != nil || r.serial() != ""))
 }
 
 func (r *record) kind() string { return kindOf(r.Role) }

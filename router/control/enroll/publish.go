@@ -85,7 +85,10 @@ func newExtension(oid asn1.ObjectIdentifier, content []byte) pkix.Extension {
 
 // use makes l the list that the records are compared with.
 func (a *authority) use(l *crl) {
-	a.crl, a.outbid, a.lost, a.listed = l, 0, map[string]bool{}, make(map[string]entry, len(l.entries))
+	a.crl = l
+	a.outbid = 0
+	a.lost = map[string]bool{}
+	a.listed = make(map[string]entry, len(l.entries))
 	for _, e := range l.entries {
 		a.listed[e.Name] = e
 	}
@@ -102,10 +105,12 @@ func (a *authority) entries() (entries []entry) {
 			continue
 		}
 		e := r.entry()
-		e.Since, e.Former = earlier.Since, earlier.Former
+		e.Since = earlier.Since
+		e.Former = earlier.Former
 		switch same := earlier.State == joined && (earlier.Serial == e.Serial || earlier.Serial == ""); {
 		case r.revokedNow:
-			e.Since, r.revokedNow = earlier.Since.next(), false
+			e.Since = earlier.Since.next()
+			r.revokedNow = false
 		case e.State == joined && same:
 			e.stampSettings(earlier)
 			r.Changed = e.Changed

@@ -17,7 +17,8 @@ func (a *authority) followList() {
 		case r.serial() == e.Serial && (e.Serial != "" || r.State == e.State):
 			own := r.entry()
 			own.takeSettings(e) // any other difference is an edit of the file
-			if r.Address, r.settings = own.Address, own.settings; e.State == revoked {
+			r.Address, r.settings = own.Address, own.settings
+			if e.State == revoked {
 				r.State = revoked
 			}
 		case !a.isAhead(r, e):
@@ -58,11 +59,12 @@ func (a *authority) apply(e entry) {
 		a.permit(r)
 		return
 	}
-	if r == nil || r.State != joined && e.State == joined || r.serial() != "" && r.serial() != e.Serial {
+	if r == nil || (r.State != joined && e.State == joined) || (r.serial() != "" && r.serial() != e.Serial) {
 		r = a.replaceRecord(r, e)
 	}
 	if r.serial() == "" && e.Serial != "" {
-		r.Serials, r.KeyDigest = []string{e.Serial}, e.Key
+		r.Serials = []string{e.Serial}
+		r.KeyDigest = e.Key
 	}
 	r.Role, r.State, r.Address, r.settings = e.Role, e.State, e.Address, e.settings
 	if r.State == revoked {
@@ -112,12 +114,15 @@ func (a *authority) absorb(other *crl) []entry {
 	for s := range other.serials {
 		a.lost[s] = true
 	}
-	if a.term = max(a.term, other.term); other.number() >= a.crl.number() && !bytes.Equal(other.Raw, a.crl.Raw) {
+	a.term = max(a.term, other.term)
+	if other.number() >= a.crl.number() && !bytes.Equal(other.Raw, a.crl.Raw) {
 		a.outbid = other.number()
 	}
 	if a.next == nil && other.next != nil { // without that key, the rotation is abandoned
 		if key, err := a.dir.keyOf(other.next); err == nil {
-			a.lineage, a.next, a.nextKey = other.lineage, other.next, key
+			a.lineage = other.lineage
+			a.next = other.next
+			a.nextKey = key
 		}
 	}
 	return news
@@ -148,7 +153,7 @@ func (l *crl) unlisted(c *x509.Certificate) bool {
 	case e.supersedes(c):
 		return true
 	}
-	return e.State == joined && e.Serial == "" && e.Role == role || e.State == revoked && l.next == nil
+	return (e.State == joined && e.Serial == "" && e.Role == role) || (e.State == revoked && l.next == nil)
 }
 
 // takeBack records an unlisted certificate, either as that of a joined site or, if the entry for its name supersedes it, as

@@ -130,7 +130,7 @@ func (r *record) valid() bool {
 	}
 	issued := r.Certificate != nil || r.KeyDigest != nil
 	return checkName(r.Name) == nil && validInvitee(r.Role) && issued == (len(r.Serials) > 0) &&
-		(r.State == invited && !issued || r.State == joined && (issued || r.Recovered) || r.State == revoked)
+		((r.State == invited && !issued) || (r.State == joined && (issued || r.Recovered)) || r.State == revoked)
 }
 
 // An authority is the CA's state, while its directory is locked. Changes of it take effect with save.
@@ -220,7 +220,8 @@ func (d Dir) loadAuthority(l *crl) (a *authority, err error) {
 			return nil, err
 		}
 	}
-	if a.use(l); !d.Has(registryFile) {
+	a.use(l)
+	if !d.Has(registryFile) {
 		return a, nil
 	}
 	if err := d.readJSON(registryFile, &a.registry); err != nil {
@@ -243,7 +244,7 @@ var errOtherKey = errors.New("not the key of the mesh's CA; restore it from a ba
 // keyOf returns the private key of a CA. It tries nextKeyFile first, because the end of a rotation is published before that
 // key moves to caKeyFile.
 func (d Dir) keyOf(ca *x509.Certificate) (crypto.Signer, error) {
-	if key, err := d.readKey(nextKeyFile); err != nil && d.Has(nextKeyFile) || err == nil && certifies(ca, key.Public()) {
+	if key, err := d.readKey(nextKeyFile); (err != nil && d.Has(nextKeyFile)) || (err == nil && certifies(ca, key.Public())) {
 		return key, err
 	}
 	key, err := d.readKey(caKeyFile)

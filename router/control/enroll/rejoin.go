@@ -30,13 +30,15 @@ const (
 func (m *Member) keepInTouch(ctx context.Context) {
 	for pause, waited := firstVisit, time.Duration(0); sleep(ctx, firstVisit); {
 		if !m.stranded() {
-			pause, waited = firstVisit, 0
+			pause = firstVisit
+			waited = 0
 			continue
 		}
 		if waited += firstVisit; waited < pause {
 			continue
 		}
-		pause, waited = min(2*pause, lastVisit), 0
+		pause = min(2*pause, lastVisit)
+		waited = 0
 		for _, r := range m.waysOut() {
 			if m.visit(ctx, r) == nil {
 				break
@@ -58,7 +60,8 @@ func (m *Member) stranded() bool {
 // waysOut returns the routes to try for a visit, in random order: routes to listed sites that are not connected, and the
 // connectors over which no CRLs are being exchanged.
 func (m *Member) waysOut() (routes []*Route) {
-	l, neighbours := m.lead(), m.node.Neighbours()
+	l := m.lead()
+	neighbours := m.node.Neighbours()
 	for _, s := range l.sites {
 		connected := slices.ContainsFunc(neighbours, func(n overlay.Neighbour) bool { return n.Name == s.Name })
 		if s.State == joined && s.Address.Host != "" && s.Name != m.name() && !connected && m.opts.Dialer != nil && (len(routes) < maxVisited || s.Name == l.holder) {
@@ -67,7 +70,7 @@ func (m *Member) waysOut() (routes []*Route) {
 	}
 	working := m.towardsCA(nil) // a connector's own connection proves nothing: it may be older than the end of a rotation
 	routes = append(routes, slices.DeleteFunc(m.allRoutes(), func(r *Route) bool {
-		return slices.Contains(working, r) || r.Unneeded != nil && r.Unneeded()
+		return slices.Contains(working, r) || (r.Unneeded != nil && r.Unneeded())
 	})...)
 	rand.Shuffle(len(routes), func(i, j int) { routes[i], routes[j] = routes[j], routes[i] })
 	return routes
@@ -107,7 +110,7 @@ func (m *Member) visit(ctx context.Context, r *Route) error {
 // rotation, that site is refused everywhere, and may be unable to dial any other site. Nothing is read from the peer.
 func (m *Member) tellOfRotation(ctx context.Context, r *Route) {
 	l, _ := m.current()
-	if len(l.retired) == 0 || r.Unneeded != nil && r.Unneeded() {
+	if len(l.retired) == 0 || (r.Unneeded != nil && r.Unneeded()) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, visitLimit)

@@ -35,7 +35,8 @@ func (m *Member) relay(ctx context.Context, q *request) (message, error) {
 	if final(response, failed) {
 		return response, failed
 	}
-	if response.CRL = m.listFor(q); errors.Is(err, errNoCA) {
+	response.CRL = m.listFor(q)
+	if errors.Is(err, errNoCA) {
 		return response, failed
 	}
 	return response, errors.Join(err, failed)

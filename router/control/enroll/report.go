@@ -65,7 +65,8 @@ func (m *Member) keepReportingForks(ctx context.Context) {
 
 // keepReportingUnlisted reports the certificates that notice has queued to the CA. It runs until ctx is done.
 func (m *Member) keepReportingUnlisted(ctx context.Context) {
-	waiting, due := map[string]*x509.Certificate{}, (<-chan time.Time)(nil)
+	waiting := map[string]*x509.Certificate{}
+	due := (<-chan time.Time)(nil)
 	for {
 		select {
 		case <-ctx.Done():
@@ -109,7 +110,7 @@ func (m *Member) serveMerge(_ context.Context, r overlay.Request) ([]byte, error
 	switch {
 	case err != nil:
 		return nil, err
-	case !l.ca.Equal(known.ca) || l.term > known.term && l.holder != m.name():
+	case !l.ca.Equal(known.ca) || (l.term > known.term && l.holder != m.name()):
 		return nil, m.acceptCRL(r.From, r.Body)
 	}
 	if c := m.cached(); c.err != nil || c.crl.replaces(l) {
@@ -122,7 +123,7 @@ func (m *Member) serveMerge(_ context.Context, r overlay.Request) ([]byte, error
 // has lost, and readmit revoked sites.
 func (m *Member) recoverFrom(l *crl) error {
 	return m.dir.withAuthority(func(a *authority) error {
-		if !l.ca.Equal(a.ca) || l.term > a.term && l.holder != a.holder {
+		if !l.ca.Equal(a.ca) || (l.term > a.term && l.holder != a.holder) {
 			return errors.New("the CA has changed meanwhile")
 		}
 		news := a.absorb(l)

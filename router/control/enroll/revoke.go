@@ -29,7 +29,8 @@ func (d Dir) revoke(name string) (was record, err error) {
 		if err != nil {
 			return err
 		}
-		if was = *r; r.State == invited && a.listed[name].Name != "" {
+		was = *r
+		if r.State == invited && a.listed[name].Name != "" {
 			a.Sites = slices.DeleteFunc(a.Sites, func(other *record) bool { return other == r })
 			a.followNames()
 			r = a.find(name)

@@ -198,7 +198,8 @@ func (a *authority) promoteCertificates() {
 		if err == nil && namesIssuer(c, a.next) {
 			continue
 		}
-		if r.NextCertificate = nil; err == nil && namesIssuer(c, a.ca) && r.State == joined {
+		r.NextCertificate = nil
+		if err == nil && namesIssuer(c, a.ca) && r.State == joined {
 			r.record(c)
 		}
 	}

@@ -28,11 +28,14 @@ const (
 // Every connection that it accepts must be offered to Serve.
 func (m *Member) ServerTLS(auth tls.ClientAuthType) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		protocol, auth := "", auth
+		protocol := ""
+		auth := auth
 		if slices.Contains(hello.SupportedProtos, protoCRL) {
-			protocol, auth = protoCRL, tls.RequireAndVerifyClientCert
+			protocol = protoCRL
+			auth = tls.RequireAndVerifyClientCert
 		} else if slices.Contains(hello.SupportedProtos, protoEnroll) {
-			protocol, auth = protoEnroll, tls.NoClientCert
+			protocol = protoEnroll
+			auth = tls.NoClientCert
 		}
 		c, err := m.opts.Profile.Server(auth).GetConfigForClient(hello)
 		if err != nil || protocol == "" {
@@ -42,7 +45,9 @@ func (m *Member) ServerTLS(auth tls.ClientAuthType) *tls.Config {
 		own := c.Certificates[0]
 		own.Certificate = [][]byte{own.Certificate[0], l.ca.Raw} // a joining site has only the CA's hash
 		c = c.Clone()
-		c.Certificates, c.NextProtos, c.SessionTicketsDisabled = []tls.Certificate{own}, []string{protocol}, true
+		c.Certificates = []tls.Certificate{own}
+		c.NextProtos = []string{protocol}
+		c.SessionTicketsDisabled = true
 		return c, nil
 	}}
 }

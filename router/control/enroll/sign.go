@@ -8,7 +8,8 @@ import (
 // sign answers a certificate request at the CA. As long as the cache is current, it locks and reads the directory only if it
 // has to issue a new certificate.
 func (m *Member) sign(q *request, from string) (response message, err error) {
-	c, name := m.cached(), q.csr.Subject.CommonName
+	c := m.cached()
+	name := q.csr.Subject.CommonName
 	if c.err != nil {
 		return message{}, c.err
 	}
@@ -31,7 +32,8 @@ func (m *Member) sign(q *request, from string) (response message, err error) {
 			return fmt.Errorf("site %q: %w", name, err)
 		}
 		m.adopt(a.crl)
-		if response = m.withDocument(q, q.grant(der, a.crl)); issued {
+		response = m.withDocument(q, q.grant(der, a.crl))
+		if issued {
 			m.opts.Log.Info().Str("site", name).Str("peer", from).Bool("renewal", q.Proof == nil).Msg("certificate issued")
 		}
 		return nil

@@ -46,7 +46,8 @@ type survey struct {
 // survey asks every site for its status. Each site waits briefly for the directory's CRL before it answers. The directory
 // must not be locked.
 func (d Dir) survey(ctx context.Context, q surveyRequest) (s survey) {
-	if _, s.list, s.err = d.readTrust(); s.err != nil {
+	_, s.list, s.err = d.readTrust()
+	if s.err != nil {
 		return s
 	}
 	q.Number = s.list.number()

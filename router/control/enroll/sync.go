@@ -53,13 +53,15 @@ func (m *Member) Follow(ctx context.Context, r *Route) {
 		} else {
 			m.tellOfRotation(ctx, r) // the connector's own connection may be older than the rotation's end
 		}
-		if pause = min(2*pause, maxPause); time.Since(began) > stableAfter {
+		pause = min(2*pause, maxPause)
+		if time.Since(began) > stableAfter {
 			pause = minPause
 		}
 		if err == nil {
 			continue
 		}
-		if failures++; failures >= maxFailures {
+		failures++
+		if failures >= maxFailures {
 			r.Report(err.Error())
 		}
 		if failures == maxFailures {
@@ -118,7 +120,8 @@ func (m *Member) UnsavedCRL() bool { return m.unsaved.Load() }
 // storeReceived stores a CRL from another site. After a failure, runOverlay tries again.
 func (m *Member) storeReceived() {
 	err := m.store()
-	if m.unsaved.Store(err != nil); err != nil {
+	m.unsaved.Store(err != nil)
+	if err != nil {
 		m.opts.Log.Error().Err(err).Msg("the mesh's new CRL is in force, but cannot be stored; meshDir must be writable")
 	}
 }

@@ -62,7 +62,8 @@ func decodeToken(text string) (t Token, err error) {
 	if len(fields) != 3 {
 		return Token{}, errDamagedToken
 	}
-	t.Name, t.Role = fields[0], fields[1]
+	t.Name = fields[0]
+	t.Role = fields[1]
 	if t.Via, err = ParseAddress(fields[2]); err != nil || checkName(t.Name) != nil || !validInvitee(t.Role) {
 		return Token{}, errDamagedToken
 	}

@@ -37,7 +37,8 @@ func ParseToken(text string) (Token, error) {
 		case ok && err == nil && t != token:
 			return Token{}, errSeveralTokens
 		case ok:
-			token, err = t, nil
+			token = t
+			err = nil
 		}
 	}
 	return token, err
@@ -45,7 +46,7 @@ func ParseToken(text string) (Token, error) {
 
 // tokenRune is a mapping for strings.Map that drops the characters that cannot be part of a token.
 func tokenRune(c rune) rune {
-	if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '-' || c == '_' || c == '.' {
+	if ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') || ('0' <= c && c <= '9') || c == '-' || c == '_' || c == '.' {
 		return c
 	}
 	return -1

@@ -104,17 +104,20 @@ func (g lineage) follow(ca *x509.Certificate) (t trust, err error) {
 		if err != nil {
 			return t, err
 		}
-		if cas = append(cas, c); known < 0 && c.Equal(ca) {
+		cas = append(cas, c)
+		if known < 0 && c.Equal(ca) {
 			known = i
 		}
 	}
 	current := len(cas) - 1
 	if g.Rotating {
-		t.next, current = cas[current], current-1
+		t.next = cas[current]
+		current = current - 1
 	}
 	if known < 0 || known > current {
 		return trust{}, errSignature
 	}
-	t.ca, t.retired = cas[current], cas[:current:current]
+	t.ca = cas[current]
+	t.retired = cas[:current:current]
 	return t, nil
 }

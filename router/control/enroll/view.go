@@ -30,7 +30,8 @@ func (m *Member) acceptCRL(_ overlay.Site, der []byte) error {
 	if m.isCA() && !moved && l.ca.Equal(known.ca) && !known.replaces(l) {
 		err = m.recoverFrom(l)
 	}
-	if m.adopt(l); m.settled.Load() != m.lead() {
+	m.adopt(l)
+	if m.settled.Load() != m.lead() {
 		m.storeReceived()
 	}
 	return err

@@ -14,11 +14,13 @@ const maxReattachLines = 20
 // PreviewReattaches returns an Effect for each address in names whose links would have to attach again after a reload of
 // next. The names are the addresses in use, and effects is the result of Preview.
 func PreviewReattaches(running, next *config.Config, effects []Effect, names []string) []Effect {
-	before, after := treatment.New(running), treatment.New(reloadedAddresses(running, next, effects))
+	before := treatment.New(running)
+	after := treatment.New(reloadedAddresses(running, next, effects))
 	var lines []Effect
 	for _, text := range names {
 		name := address.Address{Class: address.Mobile, Phase: address.PhaseDefault, Text: text}
-		old, now := before.Of(name), after.Of(name)
+		old := before.Of(name)
+		now := after.Of(name)
 		if differences := old.Differences(&now); differences != "" {
 			lines = append(lines, Effect{Sign: "!", What: "links of " + text,
 				Text: "the change of " + differences + ` waits until they attach again; after the reload, run "sluice manage reattach"`})

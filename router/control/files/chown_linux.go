@@ -10,7 +10,7 @@ import (
 // with CAP_CHOWN, as in a container, allows the call, and the unit never grants that capability.
 func mayCallChown() bool {
 	mode, _, errno := syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_GET_SECCOMP, 0, 0)
-	unfiltered := errno == 0 && mode == 0 || errno == syscall.EINVAL // a kernel without seccomp
+	unfiltered := (errno == 0 && mode == 0) || errno == syscall.EINVAL // a kernel without seccomp
 	return unfiltered || hasCapChown()
 }
 

@@ -32,7 +32,8 @@ func (j *JSONDepth) Check(chunk []byte) error {
 		case j.quoted:
 			j.escaped = c == '\\'
 		case c == '[' || c == '{':
-			if j.depth++; j.depth > MaxDepth {
+			j.depth++
+			if j.depth > MaxDepth {
 				return errors.New(tooDeep)
 			}
 		case c == ']' || c == '}':

@@ -15,8 +15,9 @@ func keepOwner(f *os.File, was os.FileInfo) (owner, group bool, err error) {
 		return false, false, err
 	}
 	old, now := was.Sys().(*syscall.Stat_t), info.Sys().(*syscall.Stat_t)
-	owner, group = now.Uid == old.Uid, now.Gid == old.Gid
-	if owner && group || !mayCallChown() {
+	owner = now.Uid == old.Uid
+	group = now.Gid == old.Gid
+	if (owner && group) || !mayCallChown() {
 		return owner, group, nil
 	}
 	if f.Chown(int(old.Uid), int(old.Gid)) == nil {

@@ -81,7 +81,7 @@ func wideEncoding(data []byte) (width int, order binary.ByteOrder) {
 			if len(data) < width {
 				break
 			}
-			if c := codeUnit(data, width, order); c == 0xfeff || c >= '\t' && c <= unicode.MaxLatin1 {
+			if c := codeUnit(data, width, order); c == 0xfeff || (c >= '\t' && c <= unicode.MaxLatin1) {
 				return width, order
 			}
 		}

@@ -100,15 +100,18 @@ func (r *resolver) resolve(node ast.Node) (*YAMLValue, error) {
 			v.Text = t.Value
 		}
 	case *ast.BoolNode:
-		v.Kind, v.Text = YAMLBoolean, t.Value
+		v.Kind = YAMLBoolean
+		v.Text = t.Value
 	case *ast.StringNode, *ast.InfinityNode, *ast.NanNode:
 		v.Text = scalarText(t)
 	case *ast.IntegerNode, *ast.FloatNode:
-		if v.Text = scalarText(t); decimal.MatchString(v.Text) {
+		v.Text = scalarText(t)
+		if decimal.MatchString(v.Text) {
 			v.Kind = YAMLNumber
 		}
 	case *ast.LiteralNode:
-		v.Kind, v.Text = YAMLBlockText, n.Value.Value
+		v.Kind = YAMLBlockText
+		v.Text = n.Value.Value
 	case *ast.MappingKeyNode:
 		return r.resolve(n.Value)
 	case *ast.TagNode:
@@ -142,7 +145,8 @@ func (r *resolver) resolve(node ast.Node) (*YAMLValue, error) {
 	v.size = 1 + len(v.Text)/bytesPerValue
 	for _, children := range [][]*YAMLValue{v.Keys, v.Values} {
 		for _, child := range children {
-			v.size, v.depth = v.size+child.size, max(v.depth, child.depth+1)
+			v.size = v.size + child.size
+			v.depth = max(v.depth, child.depth+1)
 		}
 	}
 	if v.depth > MaxDepth {
@@ -164,7 +168,8 @@ func (r *resolver) alias(n *ast.AliasNode) (*YAMLValue, error) {
 	if v == nil {
 		return nil, errorAt(n.GetToken(), "* refers to an anchor that is not there; put quotes around the value if you mean the text")
 	}
-	if r.budget -= v.size; r.budget < 0 {
+	r.budget -= v.size
+	if r.budget < 0 {
 		return nil, errorAt(n.GetToken(), fmt.Sprintf("aliases repeat more than %d values; use fewer aliases, or split the file", maxAliasValues))
 	}
 	return v, nil
@@ -192,7 +197,8 @@ func (r *resolver) mapping(v *YAMLValue, entries []*ast.MappingValueNode) error 
 	v.Kind = YAMLMap
 	if len(entries) > 0 {
 		first := entries[0].Key.GetToken().Position
-		v.Line, v.Column = first.Line, first.Column
+		v.Line = first.Line
+		v.Column = first.Column
 	}
 	var merged []*YAMLValue
 	for _, e := range entries {
@@ -233,10 +239,12 @@ func (r *resolver) mapping(v *YAMLValue, entries []*ast.MappingValueNode) error 
 		for i, key := range m.Keys {
 			if by, taken := owner[key.Text]; !taken || by == from {
 				owner[key.Text] = from
-				keys, values = append(keys, key), append(values, m.Values[i])
+				keys = append(keys, key)
+				values = append(values, m.Values[i])
 			}
 		}
 	}
-	v.Keys, v.Values = append(keys, v.Keys...), append(values, v.Values...)
+	v.Keys = append(keys, v.Keys...)
+	v.Values = append(values, v.Values...)
 	return nil
 }

@@ -111,7 +111,8 @@ func checkTokens(tokens token.Tokens, extraPathBytes *int) error {
 
 // checkBatch refuses a long block map or list that parseInBatches could not split, since it would take quadratic time.
 func checkBatch(tokens token.Tokens) error {
-	flow, entries := 0, 0
+	flow := 0
+	entries := 0
 	for _, t := range tokens {
 		flow = max(0, flow+flowStep(t))
 		if flow == 0 && t.Indicator == token.BlockStructureIndicator {

@@ -22,7 +22,8 @@ import (
 func parseDocuments(text string) (bodies []ast.Node, err error) {
 	defer func() {
 		if recover() != nil { // the library panics on some malformed input
-			bodies, err = nil, &YAMLError{Reason: "YAML syntax error at an unknown line; check it with another YAML program"}
+			bodies = nil
+			err = &YAMLError{Reason: "YAML syntax error at an unknown line; check it with another YAML program"}
 		}
 	}()
 	stream := tokenize(text)
@@ -49,13 +50,14 @@ func parseDocuments(text string) (bodies []ast.Node, err error) {
 // wrongly adds the line's trailing spaces to that column.
 func correctColumns(tokens token.Tokens, text string, err error) {
 	syntax, _ := errors.AsType[*YAMLError](err)
-	number, line := 0, ""
+	number := 0
+	line := ""
 	for _, t := range tokens {
 		for ; number < t.Position.Line && text != ""; number++ {
 			line, text, _ = strings.Cut(text, "\n")
 			line = strings.TrimRight(line, " \t\r")
 		}
-		if t.Indicator != token.NotIndicator || t.Position.Line != number || t.Next != nil && t.Next.Position.Line == number {
+		if t.Indicator != token.NotIndicator || t.Position.Line != number || (t.Next != nil && t.Next.Position.Line == number) {
 			continue
 		}
 		before, found := strings.CutSuffix(line, t.Value)
@@ -77,7 +79,8 @@ func tokenize(text string) (tokens token.Tokens) {
 	s.Init(text)
 	for {
 		more, err := s.Scan()
-		if tokens.Add(more...); err != nil {
+		tokens.Add(more...)
+		if err != nil {
 			return tokens
 		}
 	}
@@ -92,11 +95,14 @@ func splitDocuments(stream token.Tokens) (docs []token.Tokens) {
 		case token.CommentType:
 			continue
 		case token.DocumentEndType:
-			docs, doc, inDirectives = append(docs, doc), nil, false
+			docs = append(docs, doc)
+			doc = nil
+			inDirectives = false
 			continue
 		case token.DirectiveType, token.DocumentHeaderType:
 			if !inDirectives {
-				docs, doc = append(docs, doc), nil
+				docs = append(docs, doc)
+				doc = nil
 			}
 			inDirectives = t.Type == token.DirectiveType
 		}
@@ -181,7 +187,8 @@ func parseInBatches(tokens token.Tokens, size int) (ast.Node, error) {
 		for i, t := range tokens[:n-1] {
 			if t.Type == token.AnchorType {
 				anchor := ast.Anchor(t)
-				anchor.Name, anchor.Value = ast.String(tokens[i+1]), value
+				anchor.Name = ast.String(tokens[i+1])
+				anchor.Value = value
 				value = anchor
 			}
 		}
@@ -231,15 +238,19 @@ func entryHead(tokens token.Tokens) int {
 
 // splitEntries cuts a block map or list into batches of whole entries. A batch of more than size tokens has only one entry.
 func splitEntries(tokens token.Tokens, size int) (batches []token.Tokens) {
-	head, column := entryHead(tokens), tokens[0].Position.Column
-	start, entry, flow := 0, 0, 0
+	head := entryHead(tokens)
+	column := tokens[0].Position.Column
+	start := 0
+	entry := 0
+	flow := 0
 	for i := 1; i <= len(tokens); i++ {
 		flow += flowStep(tokens[i-1])
 		if i < len(tokens) && (flow != 0 || tokens[i].Position.Column != column || entryHead(tokens[i:]) != head) {
 			continue
 		}
 		if i-start > size && entry > start {
-			batches, start = append(batches, tokens[start:entry]), entry
+			batches = append(batches, tokens[start:entry])
+			start = entry
 		}
 		entry = i
 	}
@@ -253,8 +264,9 @@ func parseLongEntry(tokens token.Tokens, size int) (ast.Node, error) {
 	if entryHead(rest) == 0 {
 		return parseTokens(tokens)
 	}
-	outer, inner := tokens[0].Position, rest[0].Position
-	if inner.Column < outer.Column || head == 1 && inner.Column == outer.Column || head == 2 && inner.Line == outer.Line {
+	outer := tokens[0].Position
+	inner := rest[0].Position
+	if inner.Column < outer.Column || (head == 1 && inner.Column == outer.Column) || (head == 2 && inner.Line == outer.Line) {
 		return parseTokens(tokens)
 	}
 	if slices.ContainsFunc(rest, func(t *token.Token) bool { // a sibling key with an anchor, a tag or "?"

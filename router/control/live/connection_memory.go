@@ -13,7 +13,7 @@ import (
 // memory left.
 func (c *Connection) throttled(exhausted bool) bool {
 	h := c.Driver.Conn().Holder()
-	return h.Waits() || exhausted && h.Tight() || c.Driver.Conn().Withholding()
+	return h.Waits() || (exhausted && h.Tight()) || c.Driver.Conn().Withholding()
 }
 
 // stalledBytes is a measurement of the bytes that waited for the stalled receivers of each connection, by connection ID. It
@@ -49,9 +49,12 @@ func (st *State) ClosingForMemory(list []*Connection) {
 	if len(list) == 0 {
 		return
 	}
-	stalled, large := st.measureStalled(), st.Memory().Limit()/much
+	stalled := st.measureStalled()
+	large := st.Memory().Limit() / much
 	for _, c := range list {
-		name, used, waiting := problems.Short(c.name()), c.Driver.Conn().Holder().Held(), stalled.bytes[c.ID]
+		name := problems.Short(c.name())
+		used := c.Driver.Conn().Holder().Held()
+		waiting := stalled.bytes[c.ID]
 		why := "it was among the newest of too many connections"
 		switch {
 		case waiting >= max(used, large):

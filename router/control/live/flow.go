@@ -64,7 +64,8 @@ func (st *State) flowOf(c *Connection, peer string, status transport.FlowStatus)
 	if h := st.throughput[c]; h != nil {
 		first, last := h[0], c.byteCount(time.Now())
 		seconds := max(last.at.Sub(first.at), time.Second).Seconds()
-		f.RateIn, f.RateOut = float64(last.in-first.in)/seconds, float64(last.out-first.out)/seconds
+		f.RateIn = float64(last.in-first.in) / seconds
+		f.RateOut = float64(last.out-first.out) / seconds
 	}
 	return f
 }

@@ -45,7 +45,8 @@ func (h *interruptions) note(peer string, router bool, why string, up, now time.
 	case !up.After(e.Times[len(e.Times)-1]):
 		return
 	}
-	e.Times, e.Why = append(e.Times[max(len(e.Times)+1-maxInterruptions, 0):], now), why
+	e.Times = append(e.Times[max(len(e.Times)+1-maxInterruptions, 0):], now)
+	e.Why = why
 	h.byPeer[peer] = e
 }
 
@@ -68,7 +69,7 @@ func (st *State) Closed(c *Connection, cause *transport.CloseCause) {
 		st.Vanished(c)
 	}
 	router := c.Role.BetweenRouters()
-	if !c.Opened || !router && c.Role != config.RoleRouteContainer {
+	if !c.Opened || (!router && c.Role != config.RoleRouteContainer) {
 		return
 	}
 	why := ""
@@ -79,7 +80,8 @@ func (st *State) Closed(c *Connection, cause *transport.CloseCause) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if router && c.Connector != nil {
-		if delete(h.stopped, c.Connector.Name); !broken && strings.Contains(why, problems.ShuttingDown) {
+		delete(h.stopped, c.Connector.Name)
+		if !broken && strings.Contains(why, problems.ShuttingDown) {
 			h.stopped[c.Connector.Name] = now
 		}
 	}
@@ -100,10 +102,12 @@ func (st *State) sampleMesh(now time.Time) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	h := &st.interruptions
-	if h.expire(now); st.Network == nil {
+	h.expire(now)
+	if st.Network == nil {
 		return
 	}
-	status, interval := st.Network.Status(), cmp.Or(st.Router.HelloInterval, time.Second)
+	status := st.Network.Status()
+	interval := cmp.Or(st.Router.HelloInterval, time.Second)
 	for _, n := range status.Neighbors {
 		if !n.Heard.IsZero() && now.Sub(n.Heard) > cmp.Or(st.Router.HelloMaxAge, 3*interval)+interval {
 			h.note(problems.Short(n.ID), true, "no HELLO arrived within helloMaxAgeSeconds", n.Heard, now)

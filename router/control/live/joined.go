@@ -29,7 +29,8 @@ func (st *State) CheckRollout(self string) string {
 	if self == "" {
 		return st.Joining()
 	}
-	found, alone := false, true
+	found := false
+	alone := true
 	for _, c := range st.Connectors() {
 		switch {
 		case c.Name == self && !c.ReachedSelf:

@@ -48,14 +48,16 @@ func isWildcard(token string) bool { return token == address.AnyToken || token =
 func overlap(a, b []string) bool {
 	// While row i is computed, common[j] becomes whether a[:i] and b[:j] can match the same tokens. A position just behind
 	// a # may take further tokens.
-	common, above := make([]bool, len(b)+1), make([]bool, len(b)+1)
+	common := make([]bool, len(b)+1)
+	above := make([]bool, len(b)+1)
 	for i := range len(a) + 1 {
 		common, above = above, common
 		for j := range common {
-			anyA, anyB := i > 0 && a[i-1] == address.AnyTokens, j > 0 && b[j-1] == address.AnyTokens
+			anyA := i > 0 && a[i-1] == address.AnyTokens
+			anyB := j > 0 && b[j-1] == address.AnyTokens
 			switch {
 			case anyA || anyB:
-				common[j] = above[j] || j > 0 && common[j-1]
+				common[j] = above[j] || (j > 0 && common[j-1])
 			case i == 0 || j == 0:
 				common[j] = i == j
 			default:

@@ -35,7 +35,7 @@ func (r *rationing) blames(c *Connection, now time.Time) bool {
 	if taken := c.Driver.BytesOut.Load(); c != r.suspect || taken-r.taken >= stoppedBytes {
 		r.suspect, r.taken, r.takenAt = c, taken, now
 	}
-	return now.Sub(r.takenAt) >= stoppedAfter || !r.since.IsZero() && now.Sub(r.since) >= rationPatience
+	return now.Sub(r.takenAt) >= stoppedAfter || (!r.since.IsZero() && now.Sub(r.since) >= rationPatience)
 }
 
 // Rationed returns the connections of the routers whose session window is withheld because there is no memory for it.

@@ -35,5 +35,5 @@ func (v *survey) trackSites(ids []string) {
 
 func (st *State) reachesEdge(id string) bool {
 	a, dormant := st.Shared.Table.Peek(address.Address{Class: address.Edge, Text: id})
-	return dormant != nil || a != nil && a.View().Destinations > 0
+	return dormant != nil || (a != nil && a.View().Destinations > 0)
 }

@@ -48,7 +48,8 @@ func (p *pace) sample(b forward.Backlog, now time.Time) float64 {
 	if p.moved.IsZero() {
 		p.rate = rate
 	}
-	if p.rate += (rate - p.rate) / 4; rate > 0 {
+	p.rate += (rate - p.rate) / 4
+	if rate > 0 {
 		p.moved = now
 	}
 	if rate > 0 && b.Waiting > 0 {
@@ -90,7 +91,8 @@ func (st *State) samplePaces(now time.Time) {
 			if b.Link == nil || b.Link.Info().Class != links.Endpoint {
 				continue // the router that has the receiver reports it
 			}
-			p, rate := st.paces[b.Link], 0.0
+			p := st.paces[b.Link]
+			rate := 0.0
 			if p != nil {
 				rate = p.sample(b, now)
 			}

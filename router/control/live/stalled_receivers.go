@@ -99,7 +99,8 @@ func (st *State) culprit(waiting []*Connection) (c *Connection, bytes int64) {
 	for _, each := range waiting {
 		held := each.Driver.Conn().Holder().Held()
 		if heaviest = max(heaviest, held); c == nil && !each.Role.BetweenRouters() && held >= heaviest/minorPart {
-			c, bytes = each, held
+			c = each
+			bytes = held
 		}
 	}
 	if r, found := st.stalledClient(waiting, max(bytes/minorPart, st.Memory().Limit()/much)); found {

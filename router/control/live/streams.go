@@ -40,12 +40,15 @@ func (st *State) streamWaitOf(k *knownLink) streamWait {
 	switch out := st.seen.links[k.stream.Link]; {
 	case !k.in:
 	case w.cause == streamSender || w.cause == streamGathering || w.cause == streamSession:
-		if w.peer = k.conn; k.conn.Driver.Paused() { // its bytes are not being read
-			w.cause, w.peer = streamMemory, nil
+		w.peer = k.conn
+		if k.conn.Driver.Paused() { // its bytes are not being read
+			w.cause = streamMemory
+			w.peer = nil
 		}
 	case w.cause != streamReceiver || out == nil:
 	case out.stream.Cause != "": // the outgoing link waits for the rest of another message
-		w.cause, w.peer = streamEarlier, nil
+		w.cause = streamEarlier
+		w.peer = nil
 	case out.waits == forCredit:
 		w.cause = streamCredit
 	}

@@ -28,7 +28,7 @@ type cursor struct {
 func openCursor(l *list, s *selection, offset int, now time.Time) *cursor {
 	c := &cursor{list: l, end: s.limited(l.len), opened: now}
 	matched := l.len
-	if s.filters() || l.sparse && (offset > 0 || s.encoded != "") {
+	if s.filters() || (l.sparse && (offset > 0 || s.encoded != "")) {
 		c.indexes, matched = s.apply(l)
 		c.end = len(c.indexes)
 	}
@@ -61,7 +61,8 @@ func (c *cursor) write(t *listing, columns []string, count int) error {
 		}
 	}
 	if c.done() {
-		c.list, c.indexes = nil, nil
+		c.list = nil
+		c.indexes = nil
 	}
 	return nil
 }

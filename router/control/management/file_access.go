@@ -19,7 +19,7 @@ func (d *Desk) checkFileAccess(q *request, k *kind, a attributes, row []any) err
 	for name, v := range a {
 		value, _ := v.(string)
 		attr := k.schema.Attribute(name)
-		if i := k.column(name); !namesFile(attr, value) || row != nil && i >= 0 && row[i] == value {
+		if i := k.column(name); !namesFile(attr, value) || (row != nil && i >= 0 && row[i] == value) {
 			continue
 		}
 		if err := d.mayNameFiles(q, name); err != nil {
@@ -36,10 +36,12 @@ func (d *Desk) checkFileAccess(q *request, k *kind, a attributes, row []any) err
 const largeRequest = 64 << 10
 
 func (d *Desk) mayNameFiles(q *request, attribute string) error {
-	who, remedy := "a remote client", "connect from the router's own machine, or set managementFileAccess: any"
+	who := "a remote client"
+	remedy := "connect from the router's own machine, or set managementFileAccess: any"
 	switch setting := d.router.Self().ManagementFileAccess; {
 	case setting == "none":
-		who, remedy = "management", "or change managementFileAccess"
+		who = "management"
+		remedy = "or change managementFileAccess"
 	case setting == "any" || !q.remote:
 		return nil
 	case q.size > largeRequest:
@@ -128,7 +130,8 @@ func (l *localRequests) take(message []byte) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := l.pending[key]
-	if l.pending[key] = n - 1; n <= 1 {
+	l.pending[key] = n - 1
+	if n <= 1 {
 		delete(l.pending, key)
 	}
 	return n > 0

@@ -55,7 +55,8 @@ func (k *kind) listOf(ids []string, whole func(i int, to []any) ([]any, bool)) *
 
 // projection returns a function that picks attributes from a whole row. Those that the kind lacks are null.
 func (k *kind) projection(names []string) func(whole []any) []any {
-	at, row := make([]int, len(names)), make([]any, len(names))
+	at := make([]int, len(names))
+	row := make([]any, len(names))
 	for i, name := range names {
 		at[i] = k.column(name)
 	}
@@ -89,9 +90,11 @@ func (g getters[T]) values(e *T) map[string]any {
 // exists.
 func (g getters[T]) reader(k *kind, entry func(i int) *T) func([]string) rowReader {
 	return func(names []string) rowReader {
-		get, row := make([]func(*T) any, len(names)), make([]any, len(names))
+		get := make([]func(*T) any, len(names))
+		row := make([]any, len(names))
 		for i, name := range names {
-			if get[i] = g[name]; name == "type" {
+			get[i] = g[name]
+			if name == "type" {
 				row[i] = k.full()
 			}
 		}
@@ -114,7 +117,8 @@ func (g getters[T]) reader(k *kind, entry func(i int) *T) func([]string) rowRead
 func (g getters[T]) indexedKind(name string, all func() []uint64, get func(uint64) (T, bool)) *kind {
 	k := indexedKind(name, all, get, g.values)
 	k.snapshot = func() *list {
-		ids, current := all(), new(T)
+		ids := all()
+		current := new(T)
 		entry := func(i int) *T {
 			var ok bool
 			if *current, ok = get(ids[i]); !ok {
@@ -139,7 +143,9 @@ func when[T any](known bool, v T) any {
 // the router's row are taken from this list.
 func joined(kinds []*kind, columns []string) *list {
 	l := &list{sparse: true}
-	parts, ends, counts := make([]*list, len(kinds)), make([]int, len(kinds)), make(map[string]int)
+	parts := make([]*list, len(kinds))
+	ends := make([]int, len(kinds))
+	counts := make(map[string]int)
 	for i, k := range kinds {
 		parts[i] = k.all()
 		l.len += parts[i].len
@@ -149,7 +155,9 @@ func joined(kinds []*kind, columns []string) *list {
 	l.reader = func(names []string) rowReader {
 		readers := make([]rowReader, len(kinds))
 		for i, k := range kinds {
-			read, shown, project := parts[i].reader(k.columns), k.projection(columns), k.projection(names)
+			read := parts[i].reader(k.columns)
+			shown := k.projection(columns)
+			project := k.projection(names)
 			readers[i] = func(entry int) ([]any, bool) {
 				row, ok := read(entry)
 				if !ok {

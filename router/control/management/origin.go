@@ -115,7 +115,8 @@ func (l *originLookups) ask(q *request, line *zerolog.Event) bool {
 // managementOf returns the address for a question to a router. A confined edge router may not send to other routers'
 // management. It uses their address for denied requests, which needs only the rights that its replies need.
 func (l *originLookups) managementOf(class address.Class, router string) string {
-	prefix, name := "_topo/0/", address.Management
+	prefix := "_topo/0/"
+	name := address.Management
 	if class == address.Edge {
 		prefix = "_edge/"
 	}

@@ -86,7 +86,9 @@ func (d *Desk) keepDetails(failed []string, problems config.Problems) encoding.M
 	if i < 0 {
 		return nil
 	}
-	id, path, messages := rand.Text(), files.Whole(filepath.Join(profiles[i].MeshDir, detailsFile)), []string{}
+	id := rand.Text()
+	path := files.Whole(filepath.Join(profiles[i].MeshDir, detailsFile))
+	messages := []string{}
 	for _, p := range problems {
 		messages = append(messages, p.Message())
 	}

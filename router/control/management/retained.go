@@ -59,7 +59,7 @@ func (r *retained) put(key retainedKey, value any, bytes int64, expires time.Tim
 	}
 	count := len(r.entries)
 	r.drop(func(e *retainedEntry) bool {
-		evict := count >= maxRetained || min(bytes, e.bytes) > smallRetained && r.holder.Held()+bytes > room
+		evict := count >= maxRetained || (min(bytes, e.bytes) > smallRetained && r.holder.Held()+bytes > room)
 		if evict {
 			count--
 		}
@@ -75,7 +75,7 @@ func (r *retained) put(key retainedKey, value any, bytes int64, expires time.Tim
 // expire drops the expired values and, while memory is short, the large values.
 func (r *retained) expire(now time.Time) {
 	r.drop(func(e *retainedEntry) bool {
-		return !now.Before(e.expires) || e.bytes > smallRetained && r.pool.Short()
+		return !now.Before(e.expires) || (e.bytes > smallRetained && r.pool.Short())
 	})
 }
 

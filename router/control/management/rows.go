@@ -78,7 +78,8 @@ func listedKind[T any](name string, all func() []T, identity func(*T) string, va
 	unique := func() (ids []string, entities []T) { // of entities with the same identity, the last counts
 		listed := all()
 		at := make(map[string]int, len(listed))
-		ids, entities = make([]string, 0, len(listed)), make([]T, 0, len(listed))
+		ids = make([]string, 0, len(listed))
+		entities = make([]T, 0, len(listed))
 		for i := range listed {
 			id := identity(&listed[i])
 			if first, seen := at[id]; seen {

@@ -58,7 +58,8 @@ func parseSelection(body encoding.Map) (*selection, error) {
 			err = s.parseOrder(e.Value)
 		case "limit":
 			n, ok := encoding.Integer(e.Value)
-			if s.limit = int(min(n, 1<<30)); !ok || n < 0 {
+			s.limit = int(min(n, 1<<30))
+			if !ok || n < 0 {
 				err = badRequest("'limit' must be a number of rows, or 0 for all")
 			}
 		case "totals":
@@ -279,7 +280,8 @@ func (s *selection) apply(l *list) (indexes []int32, matched int) {
 		best = append(best, candidate{int32(i), slices.Clone(row)})
 		if s.limit > 0 && len(best)-s.limit >= max(s.limit, sortBatch) {
 			slices.SortFunc(best, s.compare)
-			best, full = best[:s.limit], true
+			best = best[:s.limit]
+			full = true
 		}
 	}
 	slices.SortFunc(best, s.compare)

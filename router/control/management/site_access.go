@@ -89,7 +89,7 @@ type requestRecord struct {
 }
 
 func (r *requestRecord) matches(bare []byte) bool {
-	return (len(bare) == r.size || len(bare) > r.size && !r.complete) && sha256.Sum256(bare[:r.size]) == r.digest
+	return (len(bare) == r.size || (len(bare) > r.size && !r.complete)) && sha256.Sum256(bare[:r.size]) == r.digest
 }
 
 // bareMessage returns the part of a message that forwarding leaves unchanged.
@@ -168,7 +168,8 @@ func (g *siteGuard) needsAttestation(q *request, message []byte) bool {
 // statement returns the bytes that a site signs to attest a request. The prefix sets them apart from the data that the same
 // key signs for TLS and renewal.
 func statement(nonce, bare []byte) []byte {
-	n, b := sha256.Sum256(nonce), sha256.Sum256(bare)
+	n := sha256.Sum256(nonce)
+	b := sha256.Sum256(bare)
 	return slices.Concat([]byte("sluice management attestation\x00"), n[:], b[:])
 }
 

@@ -40,7 +40,8 @@ func createIn[T any](d *Desk, section string, entity T, create func(T) uint64) (
 func storedKind[T any](d *Desk, section string, all func() []T, key func(*T) (id uint64, name string), values func(*T) map[string]any) *kind {
 	identity := func(e *T) string { id, _ := key(e); return identityOf(id) }
 	nameOf := func(e *T) string { id, name := key(e); return nameOr(name, section, id) }
-	byID, byName := finder(d, section, "id", all, identity), finder(d, section, "name", all, nameOf)
+	byID := finder(d, section, "id", all, identity)
+	byName := finder(d, section, "name", all, nameOf)
 	k := listedKind("router.config."+section, all, identity, values)
 	lookUp(k, byID, values)
 	k.named = func(name string) (string, bool) {

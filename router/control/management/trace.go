@@ -101,7 +101,8 @@ func (d *Desk) beginTrace(body members, r tracer) (trace.Round, error) {
 	}
 	if v := body.get("limit"); v != nil {
 		n, _ := encoding.Integer(v)
-		if q.Limit = int(n); n < 1 || n > trace.MaxLimit {
+		q.Limit = int(n)
+		if n < 1 || n > trace.MaxLimit {
 			return trace.Round{}, fmt.Errorf("'limit' must be an integer from 1 to %d", trace.MaxLimit)
 		}
 	}

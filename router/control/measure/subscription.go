@@ -44,5 +44,5 @@ func Subscribes(key, topic string) bool {
 	if !hidden {
 		return key == "M0"+topic
 	}
-	return spec.Source() == topic || !subscription.IsPattern(topic) && spec.Matches(topic)
+	return spec.Source() == topic || (!subscription.IsPattern(topic) && spec.Matches(topic))
 }

@@ -63,7 +63,8 @@ func (m *Message) appendCompact(b []byte) []byte {
 	for i, key := range delta.Add {
 		data = binary.AppendUvarint(text(data, key), uint64(delta.Hints[i]))
 	}
-	if b = append(b, compactPrefix...); len(data) <= 0xff {
+	b = append(b, compactPrefix...)
+	if len(data) <= 0xff {
 		b = append(b, codeBinary8, byte(len(data)))
 	} else {
 		b = binary.BigEndian.AppendUint32(append(b, codeBinary32), uint32(len(data)))
@@ -113,7 +114,8 @@ type compactReader struct {
 func (r *compactReader) number(limit uint64) uint64 {
 	v, n := binary.Uvarint(r.rest)
 	if n <= 0 || v > limit {
-		r.rest, r.failed = nil, true
+		r.rest = nil
+		r.failed = true
 		return 0
 	}
 	r.rest = r.rest[n:]
@@ -124,7 +126,8 @@ func (r *compactReader) number(limit uint64) uint64 {
 func (r *compactReader) count() int {
 	n := r.number(maxCompact)
 	if n > uint64(len(r.rest)) {
-		r.rest, r.failed = nil, true
+		r.rest = nil
+		r.failed = true
 		return 0
 	}
 	return int(n)
@@ -134,7 +137,8 @@ func (r *compactReader) count() int {
 func (r *compactReader) text() string {
 	n := r.count()
 	if !utf8.Valid(r.rest[:n]) {
-		r.rest, r.failed = nil, true
+		r.rest = nil
+		r.failed = true
 		return ""
 	}
 	text := string(r.rest[:n])

@@ -11,16 +11,19 @@ import (
 // SetBudget makes the engine also limit the memory for the addresses of other routers. It is called before the first event.
 // The function use reports how an address is used at this router.
 func (e *Engine) SetBudget(b *quota.Remote, use func(key string) quota.Use) {
-	e.budget, e.useOf = b, use
+	e.budget = b
+	e.useOf = use
 }
 
 // Totals returns the usage and the limit of three quantities: the number of this router's keys, their bytes, and the number
 // of keys of all other routers. The limits are for admitting receivers, so they are low enough for every router in the mesh.
 func (e *Engine) Totals() (used, limit [3]int64) {
 	a := &e.mobile
-	own, others := e.cfg.MaxAddresses, e.cfg.MaxKeys
+	own := e.cfg.MaxAddresses
+	others := e.cfg.MaxKeys
 	if e.HasSmallRouters() {
-		own, others = min(own, smallAddresses), min(others, smallKeys)
+		own = min(own, smallAddresses)
+		others = min(others, smallKeys)
 	}
 	return [...]int64{int64(len(a.keys) + len(a.add) - len(a.del)), int64(a.bytes), int64(e.keys)},
 		[...]int64{int64(own), int64(e.cfg.MaxMessage - envelopeSize), int64(others)}
@@ -74,7 +77,7 @@ func (e *Engine) store(r *router, key string, treatment int, failed *failedSearc
 		return strings.Clone(key), true
 	}
 	// Edge routers, link routes and the keys by which routers offer features stand for many clients.
-	urgent := key[0] != 'M' || treatment == TreatmentFlood && len(r.mobile.keys) < fewAddresses
+	urgent := key[0] != 'M' || (treatment == TreatmentFlood && len(r.mobile.keys) < fewAddresses)
 	if kept, fits = e.budget.Take(r.id, key, urgent); !fits {
 		kept, fits = e.makeRoom(r, key, failed)
 	}
@@ -128,7 +131,8 @@ func (e *Engine) forgetDigests(r *router) {
 }
 
 func (e *Engine) releaseKey(r *router, key string) {
-	if e.keys--; e.budget != nil {
+	e.keys--
+	if e.budget != nil {
 		e.budget.Release(r.id, key)
 	}
 }
@@ -145,7 +149,8 @@ func (e *Engine) want(key string) {
 			e.addKeys(r, []string{key}, &MAU{Hints: []int{int(hint)}}, 0)
 		}
 		if hint, known := r.mobile.keys[key]; known {
-			treatment, found = hint, true
+			treatment = hint
+			found = true
 		}
 	}
 	if found && treatment != TreatmentMulticast {

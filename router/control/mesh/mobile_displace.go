@@ -51,7 +51,8 @@ func (e *Engine) displace(r *router, key string, floor int64, use quota.Use, fai
 		return "", false
 	}
 	victims := e.findVictims(key, floor, use)
-	if *failed = victims == nil; *failed {
+	*failed = victims == nil
+	if *failed {
 		return "", false
 	}
 	for _, v := range victims {
@@ -83,9 +84,11 @@ func (e *Engine) findVictims(key string, floor int64, use quota.Use) (victims []
 	slices.SortStableFunc(heavy, func(a, b *router) int { return cmp.Compare(e.budget.Held(b.id), e.budget.Held(a.id)) })
 	need := e.budget.Cost(key)
 	for _, r := range heavy {
-		left, spare := maxExamined, e.budget.Held(r.id)-floor
+		left := maxExamined
+		spare := e.budget.Held(r.id) - floor
 		for other, treatment := range r.mobile.keys {
-			if left--; left < 0 {
+			left--
+			if left < 0 {
 				break
 			}
 			if treatment == TreatmentFlood || e.useOf(other) > use {

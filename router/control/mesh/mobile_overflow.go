@@ -50,7 +50,8 @@ func (q *keyQueue) update(add LocalAdd) bool {
 func (q *keyQueue) remove(key string) {
 	if element := q.byKey[key]; element != nil {
 		q.order.Remove(element)
-		if delete(q.byKey, key); q.len() == 0 {
+		delete(q.byKey, key)
+		if q.len() == 0 {
 			q.byKey = nil // a map never shrinks
 		}
 	}

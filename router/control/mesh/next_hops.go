@@ -35,7 +35,9 @@ func (e *Engine) publishNextHops() {
 	h, routes := &e.nextHops, e.newRoutes()
 	routers := time.Duration(len(routes.Routers))
 	h.pace.done(e.now, e.late, routers*nextHopsLeast, routers*nextHopsMost)
-	h.changed, h.ahead, routes.Provisional = false, e.routesDirty, true
+	h.changed = false
+	h.ahead = e.routesDirty
+	routes.Provisional = true
 	for i := range routes.Routers {
 		if h.complete == nil {
 			break

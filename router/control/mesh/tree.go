@@ -59,7 +59,8 @@ func (e *Engine) sendAlongTree(m *Message) bool {
 
 // advertiseDeltas schedules an RA to follow the deltas that have just been sent.
 func (e *Engine) advertiseDeltas() {
-	if e.mobile.unadvertised = e.settled(); e.mobile.unadvertised {
+	e.mobile.unadvertised = e.settled()
+	if e.mobile.unadvertised {
 		e.advertiseAt(e.now.Add(e.fluxInterval()))
 	} else {
 		e.advertiseSoon()

@@ -103,7 +103,8 @@ type letter struct {
 // is not charged.
 func (m *messageMemory) encode(message *mesh.Message, urgent bool) *letter {
 	l := &letter{memory: m}
-	if l.bytes = message.Reuse(); l.bytes == nil {
+	l.bytes = message.Reuse()
+	if l.bytes == nil {
 		l.bytes = message.Append(nil)
 	}
 	if !urgent {

@@ -109,9 +109,11 @@ func (n *Network) announceSummary(now time.Time, key string, a *forward.Address)
 	}
 	var changes keyChanges
 	filtered := false
-	if delete(s.unannounced, key); a != nil {
+	delete(s.unannounced, key)
+	if a != nil {
 		form := keyForm{summaryPrefix + n.cfg.Engine.ID + "/", "/" + key, cmp.Or(n.cfg.Engine.MaxKey, quota.MaxKey)}
-		others, needs := s.announcedBytes-local.bytes, 0
+		others := s.announcedBytes - local.bytes
+		needs := 0
 		if changes, needs, filtered = local.update(a, form, summariesLimit-others); !n.summaryFits(key, others, needs) {
 			s.unannounced[key], changes = waitingSummary{a, needs}, nil
 		}
@@ -120,7 +122,8 @@ func (n *Network) announceSummary(now time.Time, key string, a *forward.Address)
 		changes = local.withdraw()
 	}
 	n.changeKeys(now, local, changes)
-	if s.announced[key] = local; len(local.keys) == 0 {
+	s.announced[key] = local
+	if len(local.keys) == 0 {
 		delete(s.announced, key)
 	}
 	if filtered && local.keys[headID] == "" {
@@ -280,7 +283,8 @@ func (s *summaries) compile(id summaryID) {
 		part, short = s.pool.Compile(b, s.maxCompiled)
 	}
 	s.charges.count(id.router, part.Bytes())
-	if s.remote[id.summaryOwner][id.code] = part; short > 0 {
+	s.remote[id.summaryOwner][id.code] = part
+	if short > 0 {
 		s.uncompiled[id] = short
 	} else {
 		delete(s.uncompiled, id)
@@ -343,7 +347,8 @@ func (n *Network) removeSummary(o mesh.RemoteRemove) {
 	s.charges.count(id.router, -part.Bytes())
 	delete(s.uncompiled, id)
 	delete(s.deferred, id)
-	if delete(keys, id.code); len(keys) == 0 {
+	delete(keys, id.code)
+	if len(keys) == 0 {
 		delete(s.remote, id.summaryOwner)
 	}
 	n.fresh[id.key] = struct{}{}
@@ -355,10 +360,12 @@ func (s *summaries) of(key string, routers []string) (parts []*summary.Compiled,
 	complete = len(routers) > 0
 	for _, router := range routers {
 		keys := s.remote[summaryOwner{router, key}]
-		compiled, whole := 0, false
+		compiled := 0
+		whole := false
 		for code, part := range keys {
 			if part != nil {
-				parts, compiled = append(parts, part), compiled+1
+				parts = append(parts, part)
+				compiled = compiled + 1
 				whole = whole || !strings.HasPrefix(code, codePart)
 			}
 		}

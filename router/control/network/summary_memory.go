@@ -4,7 +4,8 @@ import "sluice/buffers"
 
 // fit bounds the filters of other routers to a quarter of the memory, if that is limited.
 func (s *summaries) fit(memory *buffers.Pool) {
-	if s.maxCompiled = maxCompiledBytes; memory.Limit() > 0 {
+	s.maxCompiled = maxCompiledBytes
+	if memory.Limit() > 0 {
 		s.maxCompiled = int(min(memory.Limit()/4, maxCompiledBytes))
 	}
 }
@@ -22,7 +23,8 @@ func (c *summaryCharges) count(router string, bytes int) {
 		c.byRouter = make(map[string]int)
 	}
 	c.sum += bytes
-	if c.byRouter[router] += bytes; c.byRouter[router] == 0 {
+	c.byRouter[router] += bytes
+	if c.byRouter[router] == 0 {
 		delete(c.byRouter, router)
 	}
 }

@@ -60,12 +60,15 @@ func (all *ways) wanted(r *reach) (far []forward.Far) {
 		to := forward.Far{Hop: way.hop, Cost: way.cost, Origins: way.origins, Routers: []string{l.router}}
 		switch {
 		case way.partner != nil && r.anycast && l.treatment != mesh.TreatmentMulticast:
-			to.Partner, to.Hop = way.partner, way.partner.Hop
+			to.Partner = way.partner
+			to.Hop = way.partner.Hop
 		case r.name.Class == address.Router, r.name.Class == address.Edge:
 			// Messages in transit wait for no outcome here. Otherwise one slow receiver would hold up all messages that
 			// other senders send to that router.
 			passing := to
-			passing.Hop, passing.For, passing.Origins = way.transit, forward.PassingBy, way.passing
+			passing.Hop = way.transit
+			passing.For = forward.PassingBy
+			passing.Origins = way.passing
 			to.For = forward.FromHere
 			far = append(far, passing)
 		}

@@ -63,7 +63,8 @@ func parseCRLs(path string, data []byte) (lists []*crl, err error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s has a damaged revocation list at byte %d: %w", path, len(data)-len(rest), err)
 			}
-			lists, rest = append(lists, l), rest[len(l.Raw):]
+			lists = append(lists, l)
+			rest = rest[len(l.Raw):]
 		}
 		return lists, nil
 	} else if len(data) > 1 && data[0] == 0x30 && data[1] > 0x80 {
@@ -153,7 +154,8 @@ func parseAnyVersion(der []byte) (*x509.RevocationList, error) {
 	}
 	list, err := x509.ParseRevocationList(v2)
 	if err == nil {
-		list.Raw, list.RawTBSRevocationList = der[:len(der)-len(input)], signed
+		list.Raw = der[:len(der)-len(input)]
+		list.RawTBSRevocationList = signed
 	}
 	return list, err
 }
@@ -186,7 +188,7 @@ func (l *crl) signedBy(ca *x509.Certificate) bool {
 
 // covers reports whether c is within the list's scope.
 func (l *crl) covers(c *x509.Certificate) bool {
-	if l.scope.OnlyLeaves && c.IsCA || l.scope.OnlyCAs && !c.IsCA {
+	if (l.scope.OnlyLeaves && c.IsCA) || (l.scope.OnlyCAs && !c.IsCA) {
 		return false
 	}
 	if len(l.scope.Point.Full) == 0 {

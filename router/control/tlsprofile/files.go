@@ -120,7 +120,7 @@ func (l *loader) warnUnhashed(attribute string, contents derReader, hashed, othe
 	}
 	for _, path := range others {
 		list, err := read(path)
-		if err != nil && slices.Contains(usualExtensions, strings.ToLower(filepath.Ext(path))) ||
+		if (err != nil && slices.Contains(usualExtensions, strings.ToLower(filepath.Ext(path)))) ||
 			slices.ContainsFunc(list, func(der []byte) bool { return !used[sha256.Sum256(der)] }) {
 			l.warn(attribute, fmt.Errorf("%s has no hashed name and is not used; run \"openssl rehash\" on its directory, which needs each certificate or CRL as PEM in its own .pem file", path))
 		}
@@ -146,10 +146,12 @@ func (l *loader) readPEM(attribute, path string) []byte {
 	if !ok {
 		return nil
 	}
-	text, keys := []byte{}, 0
+	text := []byte{}
+	keys := 0
 	for _, b := range blocks {
 		if strings.HasSuffix(b.Type, "PRIVATE KEY") {
-			if keys++; keys == 2 {
+			keys++
+			if keys == 2 {
 				l.warn(attribute, fmt.Errorf("%s has a second private key at line %d, which is not used; remove it", path, b.line))
 			}
 		}

@@ -42,7 +42,8 @@ func parseNames(path string, data []byte) (names map[string]string, conflicts []
 }
 
 func plainSpacesOutsideStrings(text string) string {
-	inString, escaped := false, false
+	inString := false
+	escaped := false
 	return strings.Map(func(c rune) rune {
 		switch {
 		case escaped || c == '\\':

@@ -89,15 +89,17 @@ func (s *pemScanner) scan(line string) error {
 			return errDamagedPEM
 		}
 		s.blocks = append(s.blocks, pemBlock{block, s.start})
-		s.start, line = 0, next
+		s.start = 0
+		line = next
 	}
 	begins := strings.HasPrefix(line, "-----BEGIN ")
 	switch {
 	case line == "":
 		return nil
 	case s.start == 0 && begins:
-		s.start, s.open = s.line, s.open[:0]
-	case begins || s.start == 0 && line[0] != '#' && pemMarker.MatchString(line):
+		s.start = s.line
+		s.open = s.open[:0]
+	case begins || (s.start == 0 && line[0] != '#' && pemMarker.MatchString(line)):
 		return errDamagedPEM
 	case s.start == 0:
 		return nil

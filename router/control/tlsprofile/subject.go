@@ -39,7 +39,8 @@ func openSSLSubject(der []byte) string {
 	for _, rdn := range slices.Backward(name) {
 		var parts []string
 		for _, a := range slices.Backward(rdn) {
-			oid, value := a.Type.String(), ""
+			oid := a.Type.String()
+			value := ""
 			short := cmp.Or(attributeNames[oid], moreAttributeNames[oid])
 			if short != "" && parses(asn1.Unmarshal(a.Value.FullBytes, &value)) {
 				parts = append(parts, short+"="+escapeBytes(escapeSubject(value)))

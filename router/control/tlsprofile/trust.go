@@ -55,12 +55,14 @@ func (t *trust) verify(state tls.ConnectionState, usage x509.ExtKeyUsage) (err e
 	if len(state.PeerCertificates) == 0 {
 		return errNoCertificate
 	}
-	leaf, chains := state.PeerCertificates[0], state.VerifiedChains
+	leaf := state.PeerCertificates[0]
+	chains := state.VerifiedChains
 	v := t.servers
 	if usage == x509.ExtKeyUsageClientAuth {
 		v = t.clients
 	}
-	if v.usage = usage; len(chains) == 0 || len(v.intermediates) > 0 {
+	v.usage = usage
+	if len(chains) == 0 || len(v.intermediates) > 0 {
 		if chains, err = v.chains(leaf, state.PeerCertificates[1:]); err != nil {
 			if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
 				t.used.mark([]*x509.Certificate{invalid.Cert})

@@ -70,7 +70,8 @@ func (l *trustLevels) add(c *x509.Certificate, der []byte) (err error) {
 	}
 	var s trustSettings
 	if rest, bad := asn1.Unmarshal(der, &s); bad != nil || len(rest) > 0 || s.Unknown.FullBytes != nil {
-		s, err = trustSettings{Reject: []asn1.ObjectIdentifier{anyPurpose}}, errTrustSettings
+		s = trustSettings{Reject: []asn1.ObjectIdentifier{anyPurpose}}
+		err = errTrustSettings
 	}
 	if *l == nil {
 		*l = trustLevels{x509.ExtKeyUsageServerAuth: {}, x509.ExtKeyUsageClientAuth: {}}
@@ -96,13 +97,16 @@ func newVerifier(usage x509.ExtKeyUsage, certs []*x509.Certificate, issued map[*
 	for _, c := range certs {
 		anchor := !issued[c]
 		if levels[string(c.Raw)] == trusted {
-			c, anchor = new(*c), true
-			c.ExtKeyUsage, c.UnknownExtKeyUsage = nil, nil
+			c = new(*c)
+			anchor = true
+			c.ExtKeyUsage = nil
+			c.UnknownExtKeyUsage = nil
 		}
 		if usage == x509.ExtKeyUsageClientAuth && time.Now().After(noticeTime(c.NotBefore, c.NotAfter)) {
 			used.addProbe(v.all, c) // not for every CA, since it costs a second signature check
 		}
-		if v.all.AddCert(c); anchor {
+		v.all.AddCert(c)
+		if anchor {
 			v.anchors.AddCert(c)
 		} else {
 			v.intermediates = append(v.intermediates, c)

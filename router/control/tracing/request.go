@@ -44,7 +44,8 @@ type result struct {
 // export sends a batch, with the retries that OTLP/HTTP asks for, and returns how many spans were
 // accepted. Once ctx is done it makes one last attempt.
 func (e *Exporter) export(ctx context.Context, client *http.Client, batch []*links.Trail) uint64 {
-	body, spans := e.encode(batch), uint64(len(batch))
+	body := e.encode(batch)
+	spans := uint64(len(batch))
 	if e.headers.Get("Content-Encoding") == "gzip" {
 		body = compress(body)
 	}

@@ -27,7 +27,8 @@ type subscriptionSeries struct {
 
 // rows returns one row for each set of labels.
 func (x *subscriptionSeries) rows(list []measure.Subscription) []Row {
-	rows, byID := make([]Row, len(list)), make(map[string]matchCounts, len(list))
+	rows := make([]Row, len(list))
+	byID := make(map[string]matchCounts, len(list))
 	for i, s := range list {
 		last := x.byID[s.ID]
 		if s.Matched < last[0] || s.Unmatched < last[1] || s.Lost < last[2] { // the subscription has ended and begun again
@@ -49,7 +50,8 @@ func (x *subscriptionSeries) rows(list []measure.Subscription) []Row {
 		}
 		r.Activity, byLabels[key] = sum(r.Counters), matchCounts(r.Counters)
 	}
-	x.byID, x.byLabels = byID, byLabels
+	x.byID = byID
+	x.byLabels = byLabels
 	return rows
 }
 

@@ -99,7 +99,8 @@ func (d *decoder) decode(b []byte) (n int) {
 		if d.remaining == 0 {
 			k := copy(d.header[d.headerLen:d.headerSize()], rest)
 			rest = rest[k:]
-			if d.headerLen += k; d.headerLen == 2 {
+			d.headerLen += k
+			if d.headerLen == 2 {
 				d.checkHeader()
 			}
 			if d.headerLen < d.headerSize() || !d.beginPayload() {
@@ -108,9 +109,11 @@ func (d *decoder) decode(b []byte) (n int) {
 		}
 		k := int(min(d.remaining, uint64(len(rest))))
 		d.key = unmask(b[n:n+k], rest[:k], d.key)
-		rest, d.remaining = rest[k:], d.remaining-uint64(k)
+		rest = rest[k:]
+		d.remaining = d.remaining - uint64(k)
 		if opcode := d.header[0] & opcodeBits; opcode >= opClose {
-			if d.control = append(d.control, b[n:n+k]...); d.remaining == 0 {
+			d.control = append(d.control, b[n:n+k]...)
+			if d.remaining == 0 {
 				d.handleControl(opcode, d.control)
 				d.control = nil
 			}
@@ -158,7 +161,8 @@ func (d *decoder) checkHeader() {
 	case !d.fragmented && opcode == opContinuation:
 		d.fail("there is no message to continue")
 	default:
-		if d.fragmented = !fin; opcode == opText {
+		d.fragmented = !fin
+		if opcode == opText {
 			err := d.peerError("sent a WebSocket text message, but AMQP needs binary messages")
 			d.endStream(err, websocket.StatusUnsupportedData, err.Description)
 		}
@@ -171,7 +175,8 @@ func (d *decoder) beginPayload() (ok bool) {
 	case length16:
 		d.remaining = uint64(endian.BigEndian.Uint16(d.header[2:]))
 	case length64:
-		if d.remaining = endian.BigEndian.Uint64(d.header[2:]); int64(d.remaining) < 0 {
+		d.remaining = endian.BigEndian.Uint64(d.header[2:])
+		if int64(d.remaining) < 0 {
 			d.fail("its length is out of range")
 		}
 	}

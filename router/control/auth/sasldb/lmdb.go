@@ -93,13 +93,15 @@ func (db *lmdb) walk(number uint64, depth int) error {
 		return err
 	}
 	page = page[:db.pageSize]
-	flags, lower := db.Uint16(page[lmdbPageFlags:]), int(db.Uint16(page[lmdbPageLower:]))
+	flags := db.Uint16(page[lmdbPageFlags:])
+	lower := int(db.Uint16(page[lmdbPageLower:]))
 	if depth > lmdbMaxDepth || lower > len(page) || flags&(lmdbBranch|lmdbLeaf) == 0 {
 		return errDamaged
 	}
 	for i := lmdbPageHeader; i+2 <= lower; i += 2 {
 		offset := int(db.Uint16(page[i:]))
-		if db.budget -= lmdbNodeHeader; db.budget < 0 || offset+lmdbNodeHeader > len(page) {
+		db.budget -= lmdbNodeHeader
+		if db.budget < 0 || offset+lmdbNodeHeader > len(page) {
 			return errDamaged
 		}
 		if node := page[offset:]; flags&lmdbBranch != 0 {
@@ -119,7 +121,8 @@ func (db *lmdb) leaf(node []byte) error {
 	if keyEnd > len(node) {
 		return errDamaged
 	}
-	key, value := node[lmdbNodeHeader:keyEnd], node[keyEnd:]
+	key := node[lmdbNodeHeader:keyEnd]
+	value := node[keyEnd:]
 	switch flags := db.Uint16(node[lmdbNodeFlags:]); {
 	case flags == lmdbBigData && len(value) >= 8:
 		pages, err := db.from(db.Uint64(value))
@@ -133,7 +136,8 @@ func (db *lmdb) leaf(node []byte) error {
 	case flags != 0: // named databases or duplicate keys, which Cyrus does not use
 		return ErrOther
 	}
-	if db.budget -= len(key) + int(size); size > uint64(len(value)) || db.budget < 0 {
+	db.budget -= len(key) + int(size)
+	if size > uint64(len(value)) || db.budget < 0 {
 		return errDamaged
 	}
 	db.entries++

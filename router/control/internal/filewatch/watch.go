@@ -33,14 +33,16 @@ func Run(ctx context.Context, paths []string, reload func() (changed bool, err e
 		if current.equal(loaded) && (failure == nil || time.Since(loadedAt) < retryInterval) {
 			continue
 		}
-		if loaded = settle(ctx, paths, current); ctx.Err() != nil {
+		loaded = settle(ctx, paths, current)
+		if ctx.Err() != nil {
 			return
 		}
 		changed, err := reload()
-		if changed || err != nil && (failure == nil || err.Error() != failure.Error()) {
+		if changed || (err != nil && (failure == nil || err.Error() != failure.Error())) {
 			report(err)
 		}
-		loadedAt, failure = time.Now(), err
+		loadedAt = time.Now()
+		failure = err
 	}
 }
 
@@ -73,7 +75,8 @@ type snapshot map[string]fs.FileInfo
 func stat(paths []string) snapshot {
 	s := make(snapshot, len(paths))
 	for _, path := range paths {
-		if s[path], _ = os.Stat(path); s[path] == nil || !s[path].IsDir() {
+		s[path], _ = os.Stat(path)
+		if s[path] == nil || !s[path].IsDir() {
 			continue
 		}
 		entries, _ := os.ReadDir(path)

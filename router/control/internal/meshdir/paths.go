@@ -40,7 +40,7 @@ func inside(path string, file fs.FileInfo) bool {
 }
 
 func isMeshDir(dir string, info fs.FileInfo) bool {
-	return exists(dir+separator+VersionFile) && exists(dir+separator+KeyFile) ||
+	return (exists(dir+separator+VersionFile) && exists(dir+separator+KeyFile)) ||
 		anyProtected(func(dir string) bool { return is(dir, info) })
 }
 
@@ -77,7 +77,7 @@ func anyAncestor(dir string, match func(string, fs.FileInfo) bool) bool {
 	var below fs.FileInfo
 	for ; ; dir += separator + ".." {
 		info, err := os.Stat(dir)
-		if err != nil || below != nil && os.SameFile(info, below) {
+		if err != nil || (below != nil && os.SameFile(info, below)) {
 			return false
 		}
 		if match(dir, info) {

@@ -39,10 +39,12 @@ func (a *announcer) next() []frame {
 
 func (a *announcer) nextCRLs() (frames []frame) {
 	if a.crl != nil { // even if it is outdated: a restored CA recovers revocations from it
-		frames, a.crl = []frame{{CRL: a.crl}}, nil
+		frames = []frame{{CRL: a.crl}}
+		a.crl = nil
 	}
 	if number, crl := a.node.opts.CRL.Current(); number != a.crlNumber {
-		frames, a.crlNumber = append(frames, frame{CRL: crl}), number
+		frames = append(frames, frame{CRL: crl})
+		a.crlNumber = number
 	}
 	return frames
 }

@@ -44,10 +44,11 @@ func (cs *calls) deliver(f frame) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	c := cs.waiting[f.Call]
-	if c == nil || f.Op == opReply && c.allowed == 0 {
+	if c == nil || (f.Op == opReply && c.allowed == 0) {
 		return
 	}
-	if c.allowed--; f.Op == opDone {
+	c.allowed--
+	if f.Op == opDone {
 		delete(cs.waiting, f.Call)
 	}
 	answer := frame{Op: f.Op, Name: f.Name, Code: f.Code, Error: truncate(f.Error), body: f.body}
@@ -61,7 +62,8 @@ func (cs *calls) deliver(f frame) {
 func (cs *calls) take(c *call) (answers []frame) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	answers, c.queue = c.queue, nil
+	answers = c.queue
+	c.queue = nil
 	return answers
 }
 

@@ -60,11 +60,14 @@ var errBehindLegacy = fmt.Errorf("%w; it is offline, or connected only through s
 func (n *Node) collect(ctx context.Context, f frame, sites []string) []Reply {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	replies, position := make([]Reply, len(sites)), make(map[string]int, len(sites))
+	replies := make([]Reply, len(sites))
+	position := make(map[string]int, len(sites))
 	for i, site := range sites {
 		replies[i], position[site] = Reply{Site: site, Err: ErrNoAnswer}, i
 	}
-	m, missing, obstacle := n.view(), len(sites), false
+	m := n.view()
+	missing := len(sites)
+	obstacle := false
 	var mu sync.Mutex
 	n.flood(ctx, f, func(answer frame) {
 		mu.Lock()
@@ -74,12 +77,13 @@ func (n *Node) collect(ctx context.Context, f frame, sites []string) []Reply {
 			return
 		}
 		replies[i] = answer.reply()
-		obstacle = obstacle || errors.Is(replies[i].Err, ErrTooOld) && !m.byName[answer.Name].Edge
+		obstacle = obstacle || (errors.Is(replies[i].Err, ErrTooOld) && !m.byName[answer.Name].Edge)
 		if answer.provisional() {
 			return
 		}
 		delete(position, answer.Name)
-		if missing--; missing == 0 {
+		missing--
+		if missing == 0 {
 			cancel()
 		}
 	})
@@ -122,7 +126,7 @@ func (n *Node) branches(f *frame) []*link {
 		return nil
 	}
 	links := slices.DeleteFunc(n.neighbours(), func(l *link) bool {
-		return slices.Contains(f.Path, l.Name) || l.Edge && !f.addresses(l.Name)
+		return slices.Contains(f.Path, l.Name) || (l.Edge && !f.addresses(l.Name))
 	})
 	if i := slices.IndexFunc(links, func(l *link) bool { return l.Name == f.To }); i >= 0 {
 		return links[i : i+1]

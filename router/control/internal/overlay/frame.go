@@ -54,7 +54,8 @@ type state struct {
 func (f *frame) size() int { return len(f.body) + len(f.secret) }
 
 func writeFrame(c net.Conn, f frame) error {
-	f.BodySize, f.SecretSize = uint32(len(f.body)), uint32(len(f.secret))
+	f.BodySize = uint32(len(f.body))
+	f.SecretSize = uint32(len(f.secret))
 	header, err := json.Marshal(f)
 	if err != nil {
 		return err

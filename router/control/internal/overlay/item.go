@@ -114,7 +114,8 @@ func (l *link) fetch(ctx context.Context, number uint64, crl []byte) {
 		if crl != nil && remote.holdsCA(l.Name) && remote.Items[l.node.opts.CRL.Name] > number {
 			l.send(ctx, frame{Op: opPush, body: crl})
 		}
-		crl, retry = nil, nil
+		crl = nil
+		retry = nil
 		if next := f.catchUp(ctx); !next.IsZero() {
 			retry = time.After(time.Until(next))
 		}
@@ -129,7 +130,7 @@ func (f *fetcher) catchUp(ctx context.Context) (next time.Time) {
 	for _, i := range f.node.itemsFor(self) {
 		_, remote := f.status()
 		number := remote.Items[i.Name]
-		if !i.lacks(number) || f.Edge && !i.FromEdges {
+		if !i.lacks(number) || (f.Edge && !i.FromEdges) {
 			continue
 		}
 		last, own := f.failures[i.Name], f.node.numbersFor(self)

@@ -107,11 +107,13 @@ func (n *Node) remove(l *link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if !l.Dialled {
-		if n.inbound[l.Name]--; n.inbound[l.Name] == 0 {
+		n.inbound[l.Name]--
+		if n.inbound[l.Name] == 0 {
 			delete(n.inbound, l.Name)
 		}
 	}
-	if delete(n.links, l); !l.Edge {
+	delete(n.links, l)
+	if !l.Edge {
 		n.updateRouteLocked()
 	}
 }
@@ -126,7 +128,8 @@ func (l *link) status() (protocol, state) {
 func (l *link) setStatus(p protocol, s state) {
 	l.node.mu.Lock()
 	defer l.node.mu.Unlock()
-	if l.protocol, l.remote = p, s; !l.Edge {
+	l.protocol, l.remote = p, s
+	if !l.Edge {
 		l.node.updateRouteLocked()
 	}
 }
@@ -149,7 +152,8 @@ func (l *link) write(ctx context.Context, a *announcer) error {
 	if err := writeFrame(l.conn, a.greeting()); err != nil {
 		return err
 	}
-	due, pause := l.announceDue, (<-chan time.Time)(nil)
+	due := l.announceDue
+	pause := (<-chan time.Time)(nil)
 	for {
 		var frames []frame
 		select {
@@ -158,7 +162,8 @@ func (l *link) write(ctx context.Context, a *announcer) error {
 		case <-due:
 			frames, due, pause = a.next(), nil, time.After(announceInterval)
 		case <-pause:
-			due, pause = l.announceDue, nil
+			due = l.announceDue
+			pause = nil
 		case f := <-l.out:
 			frames = []frame{f}
 		case <-idle.C:
@@ -222,7 +227,8 @@ func (l *link) read(ctx context.Context) error {
 
 // greeted handles the peer's first frame.
 func (l *link) greeted(f *frame) protocol {
-	p, s := legacy, state{}
+	p := legacy
+	s := state{}
 	if f.State != nil {
 		p, s = current, *f.State
 	}
@@ -258,7 +264,8 @@ func (l *link) serve(ctx context.Context, f frame) {
 	}
 	l.workers.Go(func() {
 		reply := func(r frame) {
-			r.Op, r.Call = opReply, f.Call
+			r.Op = opReply
+			r.Call = f.Call
 			l.send(ctx, r)
 		}
 		var err error

@@ -78,7 +78,8 @@ func (n *Node) Changed() {
 	defer n.refresh.mu.Unlock()
 	m := &members{View: n.opts.View(), byName: map[string]Site{}, revoked: map[string]bool{}}
 	for _, s := range m.Sites {
-		if m.byName[s.Name] = s; !s.Edge {
+		m.byName[s.Name] = s
+		if !s.Edge {
 			m.interior++
 		}
 	}

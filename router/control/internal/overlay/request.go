@@ -102,7 +102,8 @@ func (m *members) addressedBy(to string) []string {
 
 // admit decides whether a request may be made, relayed or served. Every site on the request's path calls it.
 func (n *Node) admit(f *frame) error {
-	m, origin := n.view(), f.Path[0]
+	m := n.view()
+	origin := f.Path[0]
 	h, known := n.handler(f.Name) // a relay may be older than both ends
 	limit := MaxSize
 	if f.Edge {
@@ -120,7 +121,7 @@ func (n *Node) admit(f *frame) error {
 }
 
 func (h Handler) admits(f *frame, ca string) bool {
-	return h.From == FromAny || !f.Edge && (h.From == FromInterior || f.Path[0] == ca)
+	return h.From == FromAny || (!f.Edge && (h.From == FromInterior || f.Path[0] == ca))
 }
 
 // serveAsk handles a neighbour's request.
@@ -136,9 +137,10 @@ func (l *link) serveAsk(ctx context.Context, f frame, reply func(frame)) error {
 			release()
 			send(answer)
 		}
-		f.Path, f.Edge = []string{l.Name}, true
+		f.Path = []string{l.Name}
+		f.Edge = true
 	}
-	if len(f.Path) == 0 || len(f.Path) > maxHops || n.opts.Self.Edge && f.To == ToCA {
+	if len(f.Path) == 0 || len(f.Path) > maxHops || (n.opts.Self.Edge && f.To == ToCA) {
 		return ErrDenied
 	}
 	if f.To != ToCA && !n.floods.begin(f.Flood, l) {
@@ -200,7 +202,8 @@ func (l *link) isLegacy() bool {
 // secrets.
 func (l *link) outgoing(ctx context.Context, f frame) frame {
 	deadline, _ := ctx.Deadline()
-	if f.Timeout = time.Until(deadline).Milliseconds(); !l.node.getsSecrets(l.Site) {
+	f.Timeout = time.Until(deadline).Milliseconds()
+	if !l.node.getsSecrets(l.Site) {
 		f.secret = nil
 	}
 	return f

@@ -21,7 +21,7 @@ func (r *route) betterThan(other *route) bool {
 }
 
 func (r *route) equal(other *route) bool {
-	return r == other || r != nil && other != nil && *r == *other
+	return r == other || (r != nil && other != nil && *r == *other)
 }
 
 // bestRouteLocked returns the best route to the CA that does not begin with one of the sites in avoid, and its first link.
@@ -35,17 +35,20 @@ func (n *Node) bestRouteLocked(avoid []string) (best *route, via *link) {
 		if l.Edge || slices.Contains(avoid, l.Name) {
 			continue
 		}
-		r, next := l.remote.Route, l
+		r := l.remote.Route
+		next := l
 		switch {
 		case l.protocol == legacy && l.Dialled:
-			r, next = &route{CA: ca, Legacy: true}, nil
+			r = &route{CA: ca, Legacy: true}
+			next = nil
 		case r == nil || r.CA != ca || r.Hops >= uint(min(n.members.interior, maxHops)): // longer than any path, so a loop
 			continue
 		default:
 			r = &route{CA: ca, Hops: r.Hops + 1, Legacy: r.Legacy}
 		}
-		if r.betterThan(best) || r.equal(best) && via != nil && l.began.After(via.began) {
-			best, via = r, next
+		if r.betterThan(best) || (r.equal(best) && via != nil && l.began.After(via.began)) {
+			best = r
+			via = next
 		}
 	}
 	return best, via

@@ -133,7 +133,7 @@ func (t *pathFinder) withUplink(state preview.Address, a *forward.Address, p pas
 	case linked >= 0:
 		goesUp = true
 	case p.Via == trace.ViaAnonymous:
-		goesUp = a.Distribution == forward.Multicast || state.Delegates || len(dests) == 0 && a.Publishes()
+		goesUp = a.Distribution == forward.Multicast || state.Delegates || (len(dests) == 0 && a.Publishes())
 	case p.Phase == address.PhaseFallback:
 		goesUp = told.Fallback
 	default:
@@ -204,8 +204,10 @@ func (t *pathFinder) destinations(parent *trace.Step, dests []preview.Destinatio
 		if rest == nil {
 			continue
 		}
-		if rest.Name = more(n, "receiver"); status == trace.Waits || status == trace.Delivered {
-			rest.Count, rest.Selector = n, ""
+		rest.Name = more(n, "receiver")
+		if status == trace.Waits || status == trace.Delivered {
+			rest.Count = n
+			rest.Selector = ""
 		} else if rest.Selector != "" {
 			rest.Selector = "of any kind"
 		}
@@ -213,7 +215,7 @@ func (t *pathFinder) destinations(parent *trace.Step, dests []preview.Destinatio
 }
 
 func (t *pathFinder) isRouter(d preview.Destination) bool {
-	return d.Link == nil || d.Link.Info().Class != links.Endpoint && d.Side != nil
+	return d.Link == nil || (d.Link.Info().Class != links.Endpoint && d.Side != nil)
 }
 
 // verdict predicts the result of the message at a receiver of this router.
@@ -243,7 +245,9 @@ func (t *pathFinder) verdict(d preview.Destination) trace.Verdict {
 func (t *pathFinder) receiverStep(parent *trace.Step, d preview.Destination, v trace.Verdict, a *forward.Address, p passage) {
 	s := t.peerStep(trace.Receiver, d.Link.Conn())
 	s.Status, s.Reason, s.Selector = v.Status, v.Reason, d.Filter.String()
-	s.Credit, s.Unsettled, s.Waiting = &d.Credit, d.Unsettled, d.Waiting
+	s.Credit = &d.Credit
+	s.Unsettled = d.Unsettled
+	s.Waiting = d.Waiting
 	t.add(parent, s)
 	asked := true
 	if c := t.connection(d.Link.Conn()); c != nil {
@@ -253,7 +257,8 @@ func (t *pathFinder) receiverStep(parent *trace.Step, d preview.Destination, v t
 	case !asked:
 		t.waypoint(s, a, p)
 	case d.Link.Info().Waypoint && p.Phase < '9':
-		s.Kind, s.Detail = trace.Broker, "waypoint"
+		s.Kind = trace.Broker
+		s.Detail = "waypoint"
 		t.afterBroker(s, p.reenter(trace.ViaBroker, p.To, p.Phase+1))
 	}
 }
@@ -261,7 +266,8 @@ func (t *pathFinder) receiverStep(parent *trace.Step, d preview.Destination, v t
 // waypoint completes the step of an auto-link to a broker. If this router also has an active auto-link from the same queue,
 // it follows the message back into the mesh.
 func (t *pathFinder) waypoint(s *trace.Step, a *forward.Address, p passage) {
-	s.Kind, s.Detail = trace.Broker, "auto-link"
+	s.Kind = trace.Broker
+	s.Detail = "auto-link"
 	queue := func(l management.AutoLink) [3]string {
 		return [...]string{l.ContainerID, l.Connection, cmp.Or(l.ExternalAddress, l.Address)}
 	}
@@ -301,7 +307,8 @@ func (t *pathFinder) hopStep(d preview.Destination, a *forward.Address, p passag
 	case t.Shared.Identity.Edge && conn == nil:
 		return &trace.Step{Kind: trace.Router, Name: "of the next uplink", Status: trace.Waits, Reason: "the edge router is changing its uplink"}
 	case t.Shared.Identity.Edge:
-		if next.Via = trace.ViaEdge; d.Hop != nil {
+		next.Via = trace.ViaEdge
+		if d.Hop != nil {
 			next.Via = trace.ViaEdgeRelay
 		}
 		s = t.routerStep(interior, false, conn.RTT(), next)
@@ -318,7 +325,7 @@ func (t *pathFinder) hopStep(d preview.Destination, a *forward.Address, p passag
 	case d.Skipped:
 		s.Next = nil
 		s.Set(trace.Skipped, "%s", trace.TooSlow)
-	case d.Waiting > 0 || d.Full && d.Hop != nil:
+	case d.Waiting > 0 || (d.Full && d.Hop != nil):
 		s.Set(trace.Waits, "earlier messages to it have no outcome yet")
 	}
 	return s
@@ -326,7 +333,8 @@ func (t *pathFinder) hopStep(d preview.Destination, a *forward.Address, p passag
 
 func (t *pathFinder) meshStep(d preview.Destination, a *forward.Address, p passage, next trace.Arrival) *trace.Step {
 	id := d.Hop.ID
-	if next.Ingress = cmp.Or(p.Ingress, t.id()); d.ByName && len(d.Routers) > 0 {
+	next.Ingress = cmp.Or(p.Ingress, t.id())
+	if d.ByName && len(d.Routers) > 0 {
 		next.For = d.Routers[0]
 		if route := t.route(next.For); route != nil {
 			id = route.NextHop

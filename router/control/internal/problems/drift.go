@@ -29,20 +29,26 @@ func (s *Snapshot) drifted(d drift.Difference, routers []string) measure.Problem
 	var advice, command string
 	switch {
 	case d.Kind == drift.Address && d.Name == drift.Default:
-		name, section = "defaultDistribution", "defaultDistribution"
-		advice, command = "Give all routers the same value", "sluice manage query --type router defaultDistribution"
+		name = "defaultDistribution"
+		section = "defaultDistribution"
+		advice = "Give all routers the same value"
+		command = "sluice manage query --type router defaultDistribution"
 	case d.Kind == drift.Address:
-		advice, command = "Give all routers the same address sections", seeSections
+		advice = "Give all routers the same address sections"
+		command = seeSections
 	case d.Kind == drift.LinkRoute:
 		section = fmt.Sprintf("linkRoute %q with direction %s", name, Short(d.Part))
 		advice = "Repeat each linkRoute on every router, without connection and containerId, " +
 			"or clients bypass the broker while it is down"
 		command = "sluice stat linkroutes"
 	case d.Kind == drift.Policy:
-		name, section = "policy", "the policy section"
-		advice, command = "Give all interior routers the same policy section", "sluice stat policy"
+		name = "policy"
+		section = "the policy section"
+		advice = "Give all interior routers the same policy section"
+		command = "sluice stat policy"
 	default:
-		advice, command = "Give all interior routers the same vhost sections", "sluice manage query --type vhost"
+		advice = "Give all interior routers the same vhost sections"
+		command = "sluice manage query --type vhost"
 		if d.Part != "" {
 			section = fmt.Sprintf("group %q of vhost %q", Short(d.Part), name)
 		}

@@ -57,17 +57,20 @@ func omittedProblem(router string, g omitted.Group) measure.Problem {
 		Key:    strings.Join([]string{string(g.Kind), g.Router, g.Limit}, "/"),
 		Advice: "Use fewer or shorter selectors. See the subscriptions", Command: seeSubscriptions,
 	}
-	addresses, effect := Count(g.Count, "address"), ""
+	addresses := Count(g.Count, "address")
+	effect := ""
 	switch g.Kind {
 	case omitted.LocalAddresses:
 		effect = fmt.Sprintf("other routers cannot send to %s here, such as %s", addresses, keyText(g.Oldest))
 		p.Explains = []string{noReceiversCause(AddressText(g.Oldest))}
-		p.Critical, p.Command = true, seeAddresses
+		p.Critical = true
+		p.Command = seeAddresses
 		p.Advice = "Close unused receivers, or move clients or edge routers to another interior router. See the addresses"
 	case omitted.RemoteAddresses:
 		effect = fmt.Sprintf("it cannot send to %s at router %s", addresses, Short(g.Router))
 		p.Peers = []string{g.Router}
-		p.Critical, p.Command = true, seeAddresses
+		p.Critical = true
+		p.Command = seeAddresses
 		p.Advice = "Close unused receivers anywhere in the mesh, or use dynamic addresses for replies. See the addresses"
 		if g.Memory {
 			p.Advice = "Raise this router's memoryLimit, or close unused receivers at that router. See the addresses"

@@ -39,7 +39,8 @@ func noReceivers(s *Snapshot) (list []finding) {
 // noReceiver describes an address that has no receiver as far as this router knows.
 func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) measure.Problem {
 	p := aboutAddress(a.Key, a.Peers...)
-	name, senders := Short(p.Name), a.whoWaits()
+	name := Short(p.Name)
+	senders := a.whoWaits()
 	p.Waiting = a.Waiting
 	for i := range s.AutoLinks {
 		if l := &s.AutoLinks[i]; !l.In && l.Address == p.Name && l.Oper != "active" {
@@ -50,7 +51,8 @@ func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) 
 	}
 	p.Cause = noReceiversCause(p.Name)
 	p.Text = fmt.Sprintf("nobody receives from %q, and %s at router %s", name, senders, s.ID)
-	p.Advice, p.Command = "Start a receiver, or compare the spelling with other addresses", seeAddresses
+	p.Advice = "Start a receiver, or compare the spelling with other addresses"
+	p.Command = seeAddresses
 	if s.meshed() {
 		p.Command += " --all"
 	}
@@ -65,17 +67,20 @@ func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) 
 			"See the addresses", quota.MaxKey-len("M0"))
 	case s.forbids(p.Name) && a.DeliveredHere: // probably the site's own receiver has stopped
 		p.Text = fmt.Sprintf("%s. It reaches no other site, because %s", unknown, s.uplinkRefusalText(p.Name))
-		p.Advice, p.Cause = allowTarget+". See the addresses", ""
+		p.Advice = allowTarget + ". See the addresses"
+		p.Cause = ""
 	case s.forbids(p.Name):
 		p.Heading = fmt.Sprintf("Edge router %s may not send to %q", Short(s.ID), measure.Cut(p.Name, maxHeadingName))
-		p.Text, p.Cause = fmt.Sprintf("%s at router %s, because %s", senders, s.ID, s.uplinkRefusalText(p.Name)), ""
+		p.Text = fmt.Sprintf("%s at router %s, because %s", senders, s.ID, s.uplinkRefusalText(p.Name))
+		p.Cause = ""
 		p.Advice, p.Command = allowTarget+". See the attempts", s.here("sluice stat log edge:")
 		if similar := s.Directory.Similar(p.Name); similar != "" {
 			p.Advice = fmt.Sprintf("Did you mean %q? %s", similar, p.Advice)
 		}
 	case s.omitsAddresses():
 		p.Text = unknown + "; receivers at other routers may have been left out at an address limit"
-		p.Advice, p.Command = "Resolve the address-limit problem first", seeMeshProblems
+		p.Advice = "Resolve the address-limit problem first"
+		p.Command = seeMeshProblems
 	case s.NoUplink:
 		p.Text, p.Cause = unknown+"; it has no uplink", uplinkCause(s.ID)
 		p.Advice, p.Command = "See why its connectors fail", s.here(seeConnectors)

@@ -53,9 +53,11 @@ func closedForMemory(s *Snapshot) (list []finding) {
 			continue
 		}
 		name, host := userAndHost(&r.Refusal)
-		who, peers := strconv.Quote(name), []string{name, host}
+		who := strconv.Quote(name)
+		peers := []string{name, host}
 		if r.Others {
-			who, peers = "other clients", peers[1:]
+			who = "other clients"
+			peers = peers[1:]
 		}
 		list = append(list, found(measure.Problem{
 			Type: "router", Entity: s.ID, Name: peers[0], Key: name + "@" + host, Peers: peers, Since: r.Since,

@@ -84,7 +84,8 @@ func outdatedSites(s *Snapshot) (list []finding) {
 		if l.Reach == enroll.TooOld {
 			p.Text = "site " + l.Site + " runs a version of sluice that is too old for the mesh configuration, " +
 				"so its addresses, policy and users do not apply there"
-			p.Advice, p.Command = "Upgrade sluice at that site. See the versions", "sluice stat general --all"
+			p.Advice = "Upgrade sluice at that site. See the versions"
+			p.Command = "sluice stat general --all"
 		}
 		list = append(list, found(p))
 	}
@@ -129,7 +130,8 @@ func overdueClients(s *Snapshot) (list []finding) {
 }
 
 func (s *Snapshot) overdueClient(c enroll.Site) measure.Problem {
-	expired, verb := s.Now.After(c.Expires), "expires"
+	expired := s.Now.After(c.Expires)
+	verb := "expires"
 	if expired {
 		verb = "expired"
 	}

@@ -31,7 +31,8 @@ func (s *Snapshot) unmatchedTopic(t UnmatchedTopic) measure.Problem {
 	p.Cause = causeOf("unmatched", p.Name)
 	p.Text = fmt.Sprintf("%s sends to %q at router %s, which matches no subscription, so its messages are discarded; "+
 		"%q has a subscriber and differs by one letter", publisher, p.Name, s.ID, s.Directory.Similar(p.Name))
-	p.Advice, p.Command = "Correct the publisher or the subscriber. See the subscriptions", seeSubscriptions+" --all"
+	p.Advice = "Correct the publisher or the subscriber. See the subscriptions"
+	p.Command = seeSubscriptions + " --all"
 	return p
 }
 
@@ -52,9 +53,11 @@ func routersWithoutTopics(s *Snapshot) (list []finding) {
 // router's clients get no error in that case.
 func refusedTopics(s *Snapshot) (list []finding) {
 	for _, r := range s.RefusedTopics {
-		effect, attribute := "get no messages from", "sources"
+		effect := "get no messages from"
+		attribute := "sources"
 		if r.Out {
-			effect, attribute = "reach no receivers at", "targets"
+			effect = "reach no receivers at"
+			attribute = "targets"
 		}
 		list = append(list, finding{key: attribute + "/" + r.Key, describe: func() measure.Problem {
 			name := topicText(r.Key)
@@ -89,9 +92,11 @@ func (s *Snapshot) slowFiltersOf(backlogs []*FilterBacklog) measure.Problem {
 	}
 	b := slices.MinFunc(backlogs, func(a, b *FilterBacklog) int { return cmp.Compare(a.Key, b.Key) })
 	name := topicText(b.Key)
-	owner, command := Short(b.Owner.Name), s.here(seeSubscriptions)
+	owner := Short(b.Owner.Name)
+	command := s.here(seeSubscriptions)
 	if b.Remote {
-		owner, command = "receivers behind "+owner, seeSubscriptions+" --all"
+		owner = "receivers behind " + owner
+		command = seeSubscriptions + " --all"
 	}
 	where := strconv.Quote(Short(name))
 	if len(names) > 1 {
@@ -157,7 +162,8 @@ func givenUpJobs(s *Snapshot) []finding {
 
 // text says how many messages a subscription has lost.
 func (l Loss) text() string {
-	lost, unevaluated := Count(l.Count, "message"), Count(l.Unevaluated, "message")
+	lost := Count(l.Count, "message")
+	unevaluated := Count(l.Unevaluated, "message")
 	if l.Receivers > 1 {
 		lost = fmt.Sprintf("%d copies of messages for %d receivers", l.Count, l.Receivers)
 	}

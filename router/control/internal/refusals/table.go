@@ -69,7 +69,10 @@ func (r *Row) absorb(other *Row) {
 		r.Since = other.Since
 	}
 	if !other.Last.Before(r.Last) {
-		r.Last, r.Reason, r.Container, r.Receiver = other.Last, other.Reason, other.Container, other.Receiver
+		r.Last = other.Last
+		r.Reason = other.Reason
+		r.Container = other.Container
+		r.Receiver = other.Receiver
 	}
 }
 
@@ -126,7 +129,11 @@ func (t *table) evict(r *Row, to source) {
 		return
 	}
 	sum := *r
-	sum.Others, sum.Host, sum.User, sum.Address, sum.Container = true, to.host, to.user, "", ""
+	sum.Others = true
+	sum.Host = to.host
+	sum.User = to.user
+	sum.Address = ""
+	sum.Container = ""
 	t.merge(sum)
 }
 

@@ -39,7 +39,8 @@ func judge(s *Step, router string) Verdict {
 	for _, below := range s.Steps {
 		verdicts = append(verdicts, judge(below, router))
 	}
-	order, v := precedence[All], Verdict{Status: None}
+	order := precedence[All]
+	v := Verdict{Status: None}
 	if s.Choice == One {
 		order = precedence[One]
 	}
@@ -54,7 +55,7 @@ func judge(s *Step, router string) Verdict {
 	}
 	// If a step and a step below it both wait, the lower one, such as a receiver without credit, is the cause. But the steps
 	// behind a broker do not affect the sender.
-	inherits := s.Status == "" || s.Kind != Broker && s.Status == Waits && v.Status == Waits
+	inherits := s.Status == "" || (s.Kind != Broker && s.Status == Waits && v.Status == Waits)
 	switch {
 	case s.Status == Skipped && s.Reason == TooSlow: // the sender gets the message back unless another receiver takes it
 		v = Verdict{Released, fmt.Sprintf("%s %s is skipped as too slow", s.Kind, s.Name)}
@@ -85,7 +86,8 @@ func (w *walk) finish() *Result {
 	})
 	r.Complete = len(r.Notes) == 0
 	if v.Status == None { // a receiver has left between two rounds
-		r.Result, v.Reason = Released, "there is no receiver"
+		r.Result = Released
+		v.Reason = "there is no receiver"
 	}
 	subject := "The message"
 	if uncertain || !r.Complete {
@@ -133,7 +135,8 @@ func firstEnds(s *Step) endCount {
 	n := endCount{receivers: s.Count}
 	for _, below := range s.Steps {
 		more := firstEnds(below)
-		n.receivers, n.brokers = n.receivers+more.receivers, n.brokers+more.brokers
+		n.receivers = n.receivers + more.receivers
+		n.brokers = n.brokers + more.brokers
 	}
 	return n
 }
@@ -147,7 +150,8 @@ func pathEnds(s *Step) endCount {
 	n := endCount{receivers: s.Count}
 	for _, below := range s.Steps {
 		more := pathEnds(below)
-		n.receivers, n.brokers = n.receivers+more.receivers, n.brokers+more.brokers
+		n.receivers = n.receivers + more.receivers
+		n.brokers = n.brokers + more.brokers
 	}
 	switch {
 	case s.Status != Delivered && s.Status != Waits:

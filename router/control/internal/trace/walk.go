@@ -76,7 +76,8 @@ var errDamaged = errors.New("the state, question or answers of the trace are dam
 func Begin(q Query, root, access *Step, local Tracer) Round {
 	first := root
 	if access != nil {
-		root.Steps, first = []*Step{access}, access
+		root.Steps = []*Step{access}
+		first = access
 	}
 	if first.Status == "" {
 		at := &Arrival{Router: root.Name, Edge: root.Kind == EdgeRouter, Via: ViaSender, To: q.Address, Phase: '0'}
@@ -128,7 +129,8 @@ func Reply(text string, local Tracer) (string, error) {
 // fill returns the steps of this router, in at most room bytes.
 func fill(local Tracer, q *Query, at *Arrival, room int) *Step {
 	s := new(Step)
-	if local(q, at, s, room*3/4); len(encode(s)) > room {
+	local(q, at, s, room*3/4)
+	if len(encode(s)) > room {
 		s = &Step{Steps: []*Step{tooLarge()}}
 	}
 	return s
@@ -163,13 +165,17 @@ func encode(v any) string {
 
 // merge completes a step with the answer of its router.
 func (s *Step) merge(answer *Step) {
-	s.Next, s.Steps, s.Choice, s.Waiting = answer.Next, answer.Steps, answer.Choice, s.Waiting+answer.Waiting
+	s.Next = answer.Next
+	s.Steps = answer.Steps
+	s.Choice = answer.Choice
+	s.Waiting = s.Waiting + answer.Waiting
 	s.WaitReasons = answer.WaitReasons
 	if answer.Otherwise != nil {
 		s.Otherwise = answer.Otherwise
 	}
 	if answer.Status != "" && s.Kind != Broker {
-		s.Status, s.Reason = answer.Status, answer.Reason
+		s.Status = answer.Status
+		s.Reason = answer.Reason
 	}
 }
 
@@ -185,7 +191,8 @@ func (w *walk) pending() (list []*Step) {
 // fail handles a step whose router has not answered. If other routers can supply part of the path, questions to them are
 // still scheduled.
 func (w *walk) fail(s *Step, a Answer) {
-	at, old := s.Next, a.Status == http.StatusNotImplemented
+	at := s.Next
+	old := a.Status == http.StatusNotImplemented
 	a.Failure = Clip(a.Failure)
 	if w.Failed == nil {
 		w.Failed = map[string]Answer{}
@@ -209,14 +216,17 @@ func (w *walk) fail(s *Step, a Answer) {
 		s.Set(Unknown, "it %s", reason)
 		return
 	}
-	s.Detail, s.Choice = reason, All
+	s.Detail = reason
+	s.Choice = All
 	for _, id := range at.Behind {
 		if w.grown > maxState { // each of these steps repeats the arrival
 			s.Steps = append(s.Steps, tooLarge())
 			break
 		}
 		next := *at
-		next.Router, next.For, next.Behind = id, id, nil
+		next.Router = id
+		next.For = id
+		next.Behind = nil
 		behind := &Step{Kind: Router, Name: id, Detail: "by an unknown path", Next: &next}
 		if id == at.Router {
 			behind = &Step{Kind: Receiver, Name: "unknown", Status: Unknown, Reason: "the router announces receivers, but cannot list them"}
@@ -238,7 +248,8 @@ func (w *walk) ask() Round {
 		}
 	}
 	w.Rounds++
-	pending, state := w.pending(), encode(w)
+	pending := w.pending()
+	state := encode(w)
 	free := maxState - len(state)
 	n := min(len(pending), maxQuestions, free/minRoom)
 	if n <= 0 || w.Rounds > maxRounds {

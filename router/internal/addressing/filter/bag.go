@@ -60,7 +60,8 @@ func (b bag[V]) remove(v V, shift int) bag[V] {
 		return b
 	}
 	children, i := *b.children, childIndex(v, shift)
-	if children[i] = children[i].remove(v, shift+trieBits); children[i].len == b.children[i].len {
+	children[i] = children[i].remove(v, shift+trieBits)
+	if children[i].len == b.children[i].len {
 		return b
 	}
 	b = bag[V]{len: b.len - 1, children: &children}

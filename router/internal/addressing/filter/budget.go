@@ -38,7 +38,8 @@ func (b *budget) left(wanted int) int {
 // or err. An error counts as the worst case, because it may have been found at the very end.
 func CompileSteps(bytes int, f *Filter, err *Error) int {
 	const stepsPerByte, worstStepsPerByte = 16, 128
-	if bytes = min(bytes, MaxLength); err != nil {
+	bytes = min(bytes, MaxLength)
+	if err != nil {
 		return bytes * worstStepsPerByte
 	}
 	return bytes*stepsPerByte + f.Size()

@@ -149,7 +149,7 @@ func classify(entry []byte) (form, []byte) {
 	var v value
 	v.decode(raw)
 	for f := formSelector; int(f) < len(forms); f++ {
-		if v.kind == kindString && string(v.bytes) == forms[f].descriptor || (v.kind == kindInt || v.kind == kindLong) && v.bits == forms[f].code {
+		if (v.kind == kindString && string(v.bytes) == forms[f].descriptor) || ((v.kind == kindInt || v.kind == kindLong) && v.bits == forms[f].code) {
 			return f, d.Rest()
 		}
 	}
@@ -211,7 +211,8 @@ func (c *compiler) add(f form, raw []byte) {
 	if f == formProperties || f == formApplication {
 		next, c.err = parseMap(f, raw)
 	} else if text, ok := expressionText(raw); ok {
-		if next, c.err = parseExpression(f, text); c.fromClient && f == formSQL {
+		next, c.err = parseExpression(f, text)
+		if c.fromClient && f == formSQL {
 			next = next.markConcatenation()
 		}
 	} else {
@@ -238,7 +239,9 @@ func conjunction(key []byte, clauses []clause) (_ clause, n int) {
 		if c.root.op == opOr && len(clauses) > 1 {
 			c.text = "(" + c.text + ")"
 		}
-		root.args, key, texts = append(root.args, c.root), append(key, c.key...), append(texts, c.text)
+		root.args = append(root.args, c.root)
+		key = append(key, c.key...)
+		texts = append(texts, c.text)
 	}
 	if len(clauses) == 1 {
 		root = root.args[0]

@@ -15,7 +15,8 @@ func (c *Cursor[T]) Add(s *Set[T], m *Message, matched []T) []T {
 	}
 	var reads sections
 	s.candidates(m, func(g *group) bool {
-		c.groups, reads = append(c.groups, g), reads|g.filter.reads
+		c.groups = append(c.groups, g)
+		reads = reads | g.filter.reads
 		return true
 	})
 	m.load(reads)
@@ -28,7 +29,8 @@ func (c *Cursor[T]) Done() bool { return c.next == len(c.groups) }
 // Reset empties the cursor.
 func (c *Cursor[T]) Reset() {
 	clear(c.groups)
-	c.groups, c.next = c.groups[:0], 0
+	c.groups = c.groups[:0]
+	c.next = 0
 }
 
 // Next evaluates the next filter, and appends its members unless the result is NoMatch.

@@ -72,7 +72,8 @@ const bytesPerStep = 16
 
 // test evaluates n as a condition.
 func (m *Message) test(n *node) truth {
-	if m.steps++; m.steps > MaxSteps {
+	m.steps++
+	if m.steps > MaxSteps {
 		return isUnknown
 	}
 	var a, b value
@@ -94,7 +95,8 @@ func (m *Message) test(n *node) truth {
 	case opPresent:
 		return truthOf(m.exists(n.args[0]))
 	case opConstant, opField, opNow, opArithmetic, opLower, opUpper, opLeft, opRight, opSubstring:
-		if m.eval(&a, n); a.kind != kindBool {
+		m.eval(&a, n)
+		if a.kind != kindBool {
 			return isUnknown
 		}
 		return truthOf(a.bits != 0)
@@ -104,7 +106,7 @@ func (m *Message) test(n *node) truth {
 	case opIsNull:
 		return truthOf(a.kind == kindNull)
 	case opLike:
-		if a.kind == kindNull || n.sql && a.kind != kindString {
+		if a.kind == kindNull || (n.sql && a.kind != kindString) {
 			return isUnknown
 		}
 		return truthOf(a.kind == kindString && n.pattern.match(a.bytes, &m.steps))
@@ -240,7 +242,8 @@ func sqlArithmetic(operator byte, a, b *value) value {
 	if !a.kind.numeric() || !b.kind.numeric() {
 		return value{}
 	}
-	x, y := a.promoted(kindDouble), b.promoted(kindDouble)
+	x := a.promoted(kindDouble)
+	y := b.promoted(kindDouble)
 	k := max(a.kind, b.kind)
 	switch {
 	case operator == '/' && y == 0, operator == '%' && (y == 0 || k > kindUlong):

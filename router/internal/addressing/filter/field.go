@@ -92,7 +92,8 @@ func (m *Message) read(v *value, f field, name []byte) {
 	} else {
 		s = m.fields[f&^asJMS]
 	}
-	if v.kind = kindNull; s.end > s.start {
+	v.kind = kindNull
+	if s.end > s.start {
 		v.decode(m.bytes(s))
 	}
 	if v.kind == kindNull {
@@ -170,7 +171,8 @@ func (m *Message) jmsID(cache *[]byte, v value) value {
 
 func appendUUID(b, uuid []byte) []byte {
 	for _, n := range [...]int{4, 2, 2, 2} {
-		b, uuid = append(hex.AppendEncode(b, uuid[:n]), '-'), uuid[n:]
+		b = append(hex.AppendEncode(b, uuid[:n]), '-')
+		uuid = uuid[n:]
 	}
 	return hex.AppendEncode(b, uuid)
 }

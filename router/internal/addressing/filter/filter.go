@@ -81,7 +81,8 @@ func (f *Filter) Match(m *Message) Result {
 		return Matched
 	}
 	t := isFalse
-	if m.steps = 0; m.load(f.reads) {
+	m.steps = 0
+	if m.load(f.reads) {
 		m.steps = MaxSteps - m.left(MaxSteps) // so that one comparison checks both limits
 		began := m.steps
 		m.scratch = m.scratch[:0]

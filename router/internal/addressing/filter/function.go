@@ -76,7 +76,7 @@ func (p *parser) date() *node {
 // count converts a non-negative integer to an int. It caps the result at MaxSteps, which is longer than any string that a
 // filter can process.
 func (v *value) count() (n int, ok bool) {
-	return int(min(v.bits, MaxSteps)), v.kind == kindUlong || (v.kind == kindInt || v.kind == kindLong) && int64(v.bits) >= 0
+	return int(min(v.bits, MaxSteps)), v.kind == kindUlong || ((v.kind == kindInt || v.kind == kindLong) && int64(v.bits) >= 0)
 }
 
 // exists reports whether a field has a value, or an application property is there, even as null.
@@ -101,7 +101,8 @@ func (m *Message) process(n int) bool {
 func (m *Message) function(n *node) value {
 	var s, arg value
 	var counts [2]int
-	if m.eval(&s, n.args[0]); s.kind != kindString {
+	m.eval(&s, n.args[0])
+	if s.kind != kindString {
 		return value{}
 	}
 	for i, each := range n.args[1:] {
@@ -167,7 +168,7 @@ func (m *Message) concatenate(a, b []byte) value {
 func (n *node) sumKind() kind {
 	k := kindNull
 	for i, arg := range n.args {
-		if !n.sql || i > 0 && arg.operator != '+' {
+		if !n.sql || (i > 0 && arg.operator != '+') {
 			return kindDouble
 		}
 		k = max(k, arg.staticKind())
@@ -182,8 +183,10 @@ func (n *node) sumKind() kind {
 // concatenation. The slice at has the first token of each operand.
 func (p *parser) checkOperands(n *node, at []token) {
 	require := p.requireNumber
-	if n.kind = n.sumKind(); n.kind == kindString {
-		require, p.extended = p.requireString, true
+	n.kind = n.sumKind()
+	if n.kind == kindString {
+		require = p.requireString
+		p.extended = true
 	}
 	for i, arg := range n.args {
 		require(at[i], arg)

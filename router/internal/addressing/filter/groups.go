@@ -102,7 +102,8 @@ func (s *groupTables) mostSelective(options []requirement) (best requirement) {
 		if len(options) == 1 {
 			best = r
 		} else if cost := s.indexOf(r.field.field, r.field.value.bytes).cost(&r); cost < lowest {
-			best, lowest = r, cost
+			best = r
+			lowest = cost
 		}
 	}
 	if best.hashes != nil {

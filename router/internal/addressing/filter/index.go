@@ -67,7 +67,8 @@ func (x *index) candidates(m *Message, yield func(*group) bool) bool {
 		return true
 	}
 	var v value
-	if m.read(&v, x.field.field, x.field.value.bytes); v.kind == kindNull {
+	m.read(&v, x.field.field, x.field.value.bytes)
+	if v.kind == kindNull {
 		return true
 	}
 	if !m.spend(1 + len(v.bytes)/bytesPerStep) {

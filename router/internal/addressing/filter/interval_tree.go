@@ -49,7 +49,9 @@ func (t *intervalTree) before(u *intervalTree) bool {
 // withChildren returns a copy of the root of t.
 func (t *intervalTree) withChildren(left, right *intervalTree) *intervalTree {
 	next := *t
-	next.left, next.right, next.maxHigh = left, right, &t.high
+	next.left = left
+	next.right = right
+	next.maxHigh = &t.high
 	for _, child := range [...]*intervalTree{left, right} {
 		if child != nil && child.maxHigh.compare(next.maxHigh) > 0 {
 			next.maxHigh = child.maxHigh

@@ -46,7 +46,8 @@ func decodeKey(d *encoding.Decoder) (*Filter, *Error) {
 		if cmp.Or(tagErr, err) != nil || form(tag) < formSelector || form(tag) > formApplication {
 			return nil, errEncoding()
 		}
-		if c.add(form(tag), raw); c.err != nil {
+		c.add(form(tag), raw)
+		if c.err != nil {
 			return nil, c.err
 		}
 	}

@@ -53,30 +53,34 @@ func (p *parser) lex(offset int) token {
 	afterName := t.offset == offset && len(p.taken) > 0 && p.taken[len(p.taken)-1].kind == tokenName
 	switch r, _ := utf8.DecodeRuneInString(s); {
 	case s == "":
-	case r == '\'' || p.sql && r == '"':
+	case r == '\'' || (p.sql && r == '"'):
 		t.kind, t.text = tokenString, s[:p.quotedLen(t, s, s[0])]
 	case r == '"':
 		t.kind, t.text = tokenQuotedName, s[:p.quotedLen(t, s, s[0])]
-	case isDigit(s[0]) || r == '.' && len(s) > 1 && isDigit(s[1]):
+	case isDigit(s[0]) || (r == '.' && len(s) > 1 && isDigit(s[1])):
 		t.kind, t.text = tokenNumber, s[:numberLen(s)]
-	case isNameStart(r) || p.sql && r == '[' && !afterName:
-		n := len(s) - len(strings.TrimLeftFunc(s, func(r rune) bool { return isNamePart(r) || p.sql && r == '.' }))
+	case isNameStart(r) || (p.sql && r == '[' && !afterName):
+		n := len(s) - len(strings.TrimLeftFunc(s, func(r rune) bool { return isNamePart(r) || (p.sql && r == '.') }))
 		if strings.HasPrefix(s[n:], "[") && (n == 0 || s[n-1] == '.') {
 			n += p.quotedLen(t, s[n:], ']')
 		}
-		t.kind, t.text = tokenName, s[:n]
+		t.kind = tokenName
+		t.text = s[:n]
 		// The lengths differ for letters such as ı, whose upper case is ASCII.
 		if upper := strings.ToUpper(t.text); len(upper) == n && slices.Contains(keywords, upper) {
-			t.kind, t.text = tokenKeyword, upper
+			t.kind = tokenKeyword
+			t.text = upper
 		}
 	case strings.HasPrefix(s, "!=") && !p.sql:
 		p.fail(t, "write <> for !=")
 	case strings.HasPrefix(s, "=="):
 		p.fail(t, "write = for ==")
 	case len(s) > 1 && comparisons[s[:2]] != 0:
-		t.kind, t.text = tokenSymbol, s[:2]
-	case strings.ContainsRune("=<>+-*/(),", r) || p.sql && r == '%':
-		t.kind, t.text = tokenSymbol, s[:1]
+		t.kind = tokenSymbol
+		t.text = s[:2]
+	case strings.ContainsRune("=<>+-*/(),", r) || (p.sql && r == '%'):
+		t.kind = tokenSymbol
+		t.text = s[:1]
 	default:
 		p.fail(t, "unexpected character %q%s", r, p.remedy(s, afterName))
 	}
@@ -114,7 +118,8 @@ func (p *parser) remedy(s string, afterName bool) string {
 func (p *parser) quotedLen(t token, s string, closing byte) int {
 	for i := 1; i < len(s); i++ {
 		if s[i] == closing {
-			if i++; i == len(s) || s[i] != closing {
+			i++
+			if i == len(s) || s[i] != closing {
 				return i
 			}
 		}

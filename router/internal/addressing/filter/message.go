@@ -63,11 +63,16 @@ type Message struct {
 func (m *Message) Reset(b []byte, whole bool) Status {
 	more := !whole && len(b) < MaxPrefix
 	if len(b) > MaxPrefix {
-		b, whole = b[:MaxPrefix], false
+		b = b[:MaxPrefix]
+		whole = false
 	}
-	m.b, m.loaded, m.malformed, m.now = b, 0, 0, 0
+	m.b = b
+	m.loaded = 0
+	m.malformed = 0
+	m.now = 0
 	m.ids[0], m.ids[1] = m.ids[0][:0], m.ids[1][:0]
-	if m.status = m.scan(whole); m.status == Incomplete && !more {
+	m.status = m.scan(whole)
+	if m.status == Incomplete && !more {
 		m.status = Unreadable
 	}
 	return m.status

@@ -61,12 +61,14 @@ func parseExact(text string, negative, sql bool) (value, error) {
 	}
 	text, long := strings.CutSuffix(text, "l")
 	u, err := strconv.ParseUint(text, base, 64)
-	if err != nil || sql && !negative {
+	if err != nil || (sql && !negative) {
 		return ulongValue(u), err
 	}
-	n, limit := int64(u), uint64(math.MaxInt64)
+	n := int64(u)
+	limit := uint64(math.MaxInt64)
 	if negative {
-		n, limit = -n, limit+1
+		n = -n
+		limit = limit + 1
 	}
 	// Java's hexadecimal, octal and binary literals may set the sign bit.
 	if decimal := sql || text[0] != '0'; decimal && u > limit {

@@ -117,7 +117,8 @@ func applicationProperty(name string) *node {
 }
 
 func (p *parser) nested(opening token, parse func() *node) *node {
-	if p.depth++; p.depth > MaxDepth {
+	p.depth++
+	if p.depth > MaxDepth {
 		p.failWith(opening, p.form.overLimit("it is nested more than %d deep", MaxDepth))
 	}
 	n := parse()
@@ -144,7 +145,7 @@ func (n *node) staticKind() kind {
 }
 
 func (p *parser) requireCondition(at token, n *node) *node {
-	if k := n.staticKind(); k != kindNull && k != kindBool || n.op == opArithmetic {
+	if k := n.staticKind(); (k != kindNull && k != kindBool) || n.op == opArithmetic {
 		p.fail(at, "expected a condition, such as color = 'red'")
 	}
 	return n
@@ -160,7 +161,7 @@ func (p *parser) requireNumber(at token, n *node) *node {
 }
 
 func (p *parser) requireOrdered(at token, n *node) *node {
-	if k := n.staticKind(); k == kindBool || k == kindString && !p.sql {
+	if k := n.staticKind(); k == kindBool || (k == kindString && !p.sql) {
 		p.fail(at, "this value can be compared only with = and <>")
 	}
 	return n
@@ -204,7 +205,8 @@ func (p *parser) predicate() *node {
 	at := p.tok
 	n := p.sum()
 	if o, ok := comparisons[p.tok.text]; ok {
-		if p.take(); o == opEqual || o == opNotEqual {
+		p.take()
+		if o == opEqual || o == opNotEqual {
 			return p.node(o, n, p.sum())
 		}
 		return p.node(o, p.requireOrdered(at, n), p.checked(p.sum, p.requireOrdered))
@@ -260,7 +262,8 @@ func (p *parser) in(left *node) *node {
 }
 
 func (p *parser) like(left *node) *node {
-	at, escape := p.tok, rune(noEscape)
+	at := p.tok
+	escape := rune(noEscape)
 	text := p.string()
 	if p.accept("ESCAPE") {
 		at := p.tok
@@ -318,7 +321,8 @@ func (p *parser) unary() *node {
 		p.tok.sign = true
 		factor := int32(1)
 		if p.take().text == "-" {
-			if factor = -1; p.tok.kind == tokenNumber {
+			factor = -1
+			if p.tok.kind == tokenNumber {
 				return p.number(true)
 			}
 		}
@@ -367,7 +371,8 @@ func (p *parser) number(negative bool) *node {
 
 func (p *parser) jmsName(t token) *node {
 	if t.kind == tokenQuotedName {
-		t.text, p.extended = unquote(t.text), true
+		t.text = unquote(t.text)
+		p.extended = true
 	}
 	if f, ok := jmsFields[t.text]; ok {
 		return &node{op: opField, field: f}
@@ -396,7 +401,8 @@ func (p *parser) sqlName(t token) *node {
 	}
 	qualifier, name, qualified := strings.Cut(t.text, ".")
 	if !qualified || t.text[0] == '[' {
-		qualifier, name = "a", t.text
+		qualifier = "a"
+		name = t.text
 	}
 	if strings.HasPrefix(name, "[") {
 		name = strings.ReplaceAll(unquote(name), "[[", "[")

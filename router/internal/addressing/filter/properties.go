@@ -35,7 +35,8 @@ func parseMap(f form, raw []byte) (clause, *Error) {
 	}
 	key, mark := encoding.BeginMap(f.tag())
 	c, n := conjunction(key, entries)
-	c.key, c.length = encoding.EndMap(c.key, mark, 2*n), len(raw)
+	c.key = encoding.EndMap(c.key, mark, 2*n)
+	c.length = len(raw)
 	return c, nil
 }
 
@@ -44,7 +45,8 @@ func parseEntry(f form, d *encoding.Decoder) (clause, *Error) {
 	if !ok {
 		return clause{}, f.malformed("its keys must be strings or symbols")
 	}
-	left, label := applicationProperty(name), name
+	left := applicationProperty(name)
+	label := name
 	if f == formProperties {
 		field, ok := standardField(inProperties, name)
 		if !ok {
@@ -68,12 +70,15 @@ func parseEntry(f form, d *encoding.Decoder) (clause, *Error) {
 	var v value
 	v.decode(encoded)
 
-	n, text := &node{sql: true, args: []*node{left}}, ""
+	n := &node{sql: true, args: []*node{left}}
+	text := ""
 	switch modified := v.kind == kindString && hasPrefix(v.bytes, "&"); {
 	case v.kind == kindNull && f == formProperties:
-		n, text = constant(boolValue(true)), "is anything"
+		n = constant(boolValue(true))
+		text = "is anything"
 	case v.kind == kindNull:
-		n.op, text = opPresent, "exists"
+		n.op = opPresent
+		text = "exists"
 	case modified && hasPrefix(v.bytes, "&p:"):
 		n.op, n.pattern, text = opLike, pattern{{{literal: v.bytes[3:]}}, {{}}}, "starts with "+quote(v.bytes[3:])
 	case modified && hasPrefix(v.bytes, "&s:"):

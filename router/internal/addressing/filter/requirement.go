@@ -135,13 +135,16 @@ func requirementsOfOr(terms []*node) (all []requirement) {
 
 // anyOf joins requirements of one field.
 func anyOf(alternatives []requirement) requirement {
-	r, hashed := requirement{field: alternatives[0].field}, true
+	r := requirement{field: alternatives[0].field}
+	hashed := true
 	for _, a := range alternatives {
-		r.intervals, r.hashes = append(r.intervals, a.intervals...), append(r.hashes, a.hashes...)
+		r.intervals = append(r.intervals, a.intervals...)
+		r.hashes = append(r.hashes, a.hashes...)
 		hashed = hashed && a.hashes != nil
 	}
 	slices.Sort(r.hashes)
-	if r.intervals, r.hashes = union(r.intervals), slices.Compact(r.hashes); !hashed {
+	r.intervals, r.hashes = union(r.intervals), slices.Compact(r.hashes)
+	if !hashed {
 		r.hashes = nil
 	}
 	return r

@@ -92,14 +92,15 @@ func comparisonAt(tokens []token) *comparison {
 		n++
 	}
 	c.operator = textAt(tokens, n)
-	if c.left == nil || comparisons[c.operator] == 0 && !slices.Contains([]string{"IS", "IN", "LIKE", "BETWEEN"}, c.operator) {
+	if c.left == nil || (comparisons[c.operator] == 0 && !slices.Contains([]string{"IS", "IN", "LIKE", "BETWEEN"}, c.operator)) {
 		return nil
 	}
 	n++
 	if right := simpleOperand(tokens[n:]); slices.Contains([]string{"", ")", "AND", "OR", "ESCAPE"}, textAt(tokens, n+len(right))) {
 		c.right, n = right, n+len(right)
 	}
-	c.all, c.rest = tokens[:n], tokens[n:]
+	c.all = tokens[:n]
+	c.rest = tokens[n:]
 	return &c
 }
 
@@ -170,7 +171,7 @@ func (r *review) hyphenatedName(c *comparison) *Mistake {
 }
 
 func (r *review) stringAsName(c *comparison) *Mistake {
-	constant := c.right.isLiteral() || c.operator == "IS" || c.operator == "IN" && !slices.ContainsFunc(c.rest, func(t token) bool { return t.kind == tokenName })
+	constant := c.right.isLiteral() || c.operator == "IS" || (c.operator == "IN" && !slices.ContainsFunc(c.rest, func(t token) bool { return t.kind == tokenName }))
 	if !c.left.is(tokenString) || !constant || c.left.compact() == c.right.compact() { // 'a' = 'a' is a way to write TRUE
 		return nil
 	}
@@ -182,7 +183,8 @@ func (r *review) nameAsString(c *comparison) *Mistake {
 		return nil
 	}
 	const why = "compares two properties"
-	left, right := c.left.compact(), c.right.compact()
+	left := c.left.compact()
+	right := c.right.compact()
 	switch _, header := jmsFields[right]; {
 	case c.right.is(tokenQuotedName):
 		return r.replace(c.all, c.right, quote([]byte(unquote(right))), why)
@@ -250,16 +252,20 @@ func (r *review) headerValue(c *comparison) *Mistake {
 	var right, why string
 	switch number, err := strconv.ParseInt(value, 10, 64); {
 	case f == jmsFields["JMSDeliveryMode"] && value != "PERSISTENT" && value != "NON_PERSISTENT":
-		right, why = "'PERSISTENT'", "uses neither 'PERSISTENT' nor 'NON_PERSISTENT'"
+		right = "'PERSISTENT'"
+		why = "uses neither 'PERSISTENT' nor 'NON_PERSISTENT'"
 		if value == "1" || value == "FALSE" || strings.HasPrefix(strings.ToUpper(value), "NON") {
 			right = "'NON_PERSISTENT'"
 		}
 	case f == asJMS|fieldMessageID && !strings.HasPrefix(value, "ID:"):
-		right, why = quote([]byte(idNoPrefix+value)), "lacks the prefix that every JMS message ID has"
+		right = quote([]byte(idNoPrefix + value))
+		why = "lacks the prefix that every JMS message ID has"
 	case slices.Contains(numericFields, f&^asJMS) && isString && err == nil:
-		right, why = strconv.FormatInt(number, 10), "compares a number with a string"
+		right = strconv.FormatInt(number, 10)
+		why = "compares a number with a string"
 	case slices.Contains(stringFields, f) && !isString:
-		right, why = quote([]byte(value)), "compares a string with another type"
+		right = quote([]byte(value))
+		why = "compares a string with another type"
 	default:
 		return nil
 	}
@@ -279,7 +285,7 @@ func (r *review) wildcard(c *comparison) *Mistake {
 	switch {
 	case c.operator == "LIKE" && strings.ContainsAny(pattern, "*?") && !strings.Contains(pattern, "%"):
 		return r.replace(c.all, c.right, strings.NewReplacer("*", "%", "?", "_").Replace(pattern), "takes * and ? literally")
-	case c.operator == "=" && c.left.isName() && len(pattern) > 3 && (pattern[1] == '%' || strings.HasSuffix(pattern, "%'") && !percentage):
+	case c.operator == "=" && c.left.isName() && len(pattern) > 3 && (pattern[1] == '%' || (strings.HasSuffix(pattern, "%'") && !percentage)):
 		return &Mistake{Wrong: strings.Clone(r.source(c.all)), Right: r.source(c.left) + " LIKE " + pattern, Why: "takes % literally"}
 	}
 	return nil
@@ -314,7 +320,8 @@ func (r *review) contradiction(c *comparison) *Mistake {
 
 // tokenMistake returns the mistake at token i, if any, of the kinds that may occur anywhere in an expression.
 func (r *review) tokenMistake(i int) *Mistake {
-	t, one := r.tokens[i], phrase(r.tokens[i:i+1])
+	t := r.tokens[i]
+	one := phrase(r.tokens[i : i+1])
 	switch decimal := strings.TrimLeft(t.text, "0"); {
 	case t.kind == tokenNumber && r.form == formSelector && decimal != t.text && len(decimal) > 1 && len(decimal) < 19 && strings.Trim(decimal, "01234567") == "":
 		return r.replace(one, one, decimal, "is an octal number")

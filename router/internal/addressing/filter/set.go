@@ -46,7 +46,8 @@ func (s *Set[T]) change(f *Filter, edit func(bag[T]) bag[T]) *Set[T] {
 // changeGroup modifies s, which is not yet shared, but nothing that it points to.
 func (s *Set[T]) changeGroup(f *Filter, edit func(bag[T]) bag[T]) {
 	old := s.groups.find(f)
-	next, before := &group{filter: f}, bag[T]{}
+	next := &group{filter: f}
+	before := bag[T]{}
 	if old != nil {
 		*next, before = *old, *membersOf[T](old)
 	}

@@ -29,7 +29,7 @@ func (t *trie[V]) replace(hash uint64, old, next V) *trie[V] {
 }
 
 func (t *trie[V]) put(hash uint64, values bag[V], shift int) *trie[V] {
-	if t == nil || t.children == nil && t.hash == hash {
+	if t == nil || (t.children == nil && t.hash == hash) {
 		if values.len == 0 {
 			return nil
 		}

@@ -69,7 +69,8 @@ func (v *value) promoted(to kind) float64 {
 // is malformed or truncated. Unlike Decoder.Skip it does not look inside: the
 // high nibble of a format code determines the width (§1.2.2).
 func encodedLen(b []byte) int {
-	n, size := uint64(0), uint64(len(b))
+	n := uint64(0)
+	size := uint64(len(b))
 	for pending := 1; pending > 0; pending-- {
 		if n >= size {
 			return 0

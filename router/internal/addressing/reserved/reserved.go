@@ -24,5 +24,5 @@ func Name(a address.Address) bool { return a.Class != address.Mobile || Service(
 // Routable reports whether a link to a may lead to a broker. Of the reserved names only $cbs may:
 // a listener that serves it has answered the link before any route is tried.
 func Routable(a address.Address) bool {
-	return !Name(a) || a.Class == address.Mobile && a.Text == address.CBS
+	return !Name(a) || (a.Class == address.Mobile && a.Text == address.CBS)
 }

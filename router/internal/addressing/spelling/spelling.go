@@ -84,7 +84,8 @@ func TranslateTarget(target string, isTopic func(string) bool) Translation {
 	t := Translation{Address: target}
 	t.scheme()
 	t.options()
-	if t.topicForms(isTopic); t.Share != "" {
+	t.topicForms(isTopic)
+	if t.Share != "" {
 		return Translation{Address: target}
 	}
 	return t
@@ -115,12 +116,15 @@ func (t *Translation) share(isTopic func(string) bool) {
 		case !ok:
 			continue
 		case share == "", native && !isTopic(rest) && isTopic(share+"/"+rest):
-			share, rest = unnamed, text[len("$share/"):]
+			share = unnamed
+			rest = text[len("$share/"):]
 			t.because("the name of the shared subscription is missing")
 		case !native:
 			t.because(notShared)
 		}
-		t.Share, t.Address, t.Topic = share, rest, true
+		t.Share = share
+		t.Address = rest
+		t.Topic = true
 		return
 	}
 }
@@ -133,7 +137,8 @@ func (t *Translation) scheme() {
 		if i < 0 {
 			return
 		}
-		scheme, rest := t.Address[:len(Schemes[i])], t.Address[len(Schemes[i]):]
+		scheme := t.Address[:len(Schemes[i])]
+		rest := t.Address[len(Schemes[i]):]
 		if slash := strings.IndexByte(rest, '/'); slash == 0 {
 			return // there is no host, and nothing is lost
 		} else if slash > 0 {
@@ -141,7 +146,9 @@ func (t *Translation) scheme() {
 			t.because("the word after " + scheme + " is taken for a host name, and ignored")
 		}
 		t.because(scheme + " is part of the name")
-		t.Address, t.Scheme, t.Topic = rest, true, t.Topic || i == 0
+		t.Address = rest
+		t.Scheme = true
+		t.Topic = t.Topic || i == 0
 	}
 }
 
@@ -150,7 +157,8 @@ func (t *Translation) options() {
 		return
 	}
 	if _, name, ok := cut(optionsForm, t.Address); ok {
-		t.Address, t.Options = name, true
+		t.Address = name
+		t.Options = true
 		t.because("its options are part of the name")
 	}
 }
@@ -161,12 +169,14 @@ func (t *Translation) topicForms(isTopic func(string) bool) {
 			continue
 		}
 		if share, rest, ok := cut(f.form, t.Address); ok && isTopic(rest) {
-			t.Share, t.Address = cmp.Or(t.Share, share), rest
+			t.Share = cmp.Or(t.Share, share)
+			t.Address = rest
 			t.because(f.why)
 		}
 	}
 	if first, others, list := strings.Cut(t.Address, ","); list && isTopic(first) && isTopic(strings.TrimSpace(others)) {
-		t.Address, t.List = first, true
+		t.Address = first
+		t.List = true
 		t.because("it is one name, not a list; use a link for each topic")
 	}
 }
@@ -182,17 +192,21 @@ func (t *Translation) wildcards(isTopic func(string) bool) {
 		if end < 0 {
 			end = len(rest)
 		}
-		word, last := rest[:end], end == len(rest)
+		word := rest[:end]
+		last := end == len(rest)
 		switch {
 		case word == "+":
 			t.because("+ is not a wildcard")
-			t.Wildcard, word = true, address.AnyToken
+			t.Wildcard = true
+			word = address.AnyToken
 		case last && (word == ">" || word == "**"):
 			t.because(word + " is not a wildcard")
-			t.Wildcard, word = true, address.AnyTokens
+			t.Wildcard = true
+			word = address.AnyTokens
 		case underTopic && word != address.AnyToken && strings.Contains(word, address.AnyToken):
 			t.because("* is a wildcard only as a whole word")
-			t.Wildcard, word = true, address.AnyToken
+			t.Wildcard = true
+			word = address.AnyToken
 		}
 		next := min(end+1, len(rest))
 		pattern.WriteString(word + rest[end:next])

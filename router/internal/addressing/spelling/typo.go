@@ -30,7 +30,7 @@ func IsTypo(a, b string) bool {
 		return false
 	}
 	swapped := a[i] == b[i+1] && a[i+1] == b[i]
-	return a[i+1:] == b[i+1:] || swapped && a[i+2:] == b[i+2:]
+	return a[i+1:] == b[i+1:] || (swapped && a[i+2:] == b[i+2:])
 }
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }

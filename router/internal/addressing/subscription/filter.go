@@ -24,7 +24,8 @@ var samplePlaceholder = placeholder("")
 // SetFilter makes f, which may be nil, part of the identity of a shared subscription. The other fields must already have
 // their final values, because the length of the name decides whether a placeholder is used.
 func (s *Spec) SetFilter(f *filter.Filter) {
-	if s.Filter = f.Key(); f != nil && (len(s.Name()) > MaxName || !f.Portable() || s.HasPlaceholder()) {
+	s.Filter = f.Key()
+	if f != nil && (len(s.Name()) > MaxName || !f.Portable() || s.HasPlaceholder()) {
 		s.Filter = placeholder(f.Key())
 	}
 }

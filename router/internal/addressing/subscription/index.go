@@ -48,7 +48,8 @@ func (x *Index[V]) Remove(s *Spec) {
 	x.update(s, func(list []entry[V]) []entry[V] {
 		return slices.DeleteFunc(list, func(e entry[V]) bool { return e.spec == s })
 	})
-	if x.size--; x.size == 0 {
+	x.size--
+	if x.size == 0 {
 		*x = Index[V]{} // maps do not shrink
 	}
 }
@@ -59,7 +60,8 @@ func (x *Index[V]) update(s *Spec, change func([]entry[V]) []entry[V]) {
 		if x.exact == nil {
 			x.exact = make(map[string][]entry[V])
 		}
-		if x.exact[source] = change(x.exact[source]); len(x.exact[source]) == 0 {
+		x.exact[source] = change(x.exact[source])
+		if len(x.exact[source]) == 0 {
 			delete(x.exact, source)
 		}
 		return

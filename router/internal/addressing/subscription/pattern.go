@@ -61,7 +61,7 @@ func checkPattern(pattern string) *amqp.Error {
 func (s *Spec) Matches(topic string) bool {
 	pattern := s.Address
 	topic, ok := strings.CutPrefix(topic, s.Tenant)
-	if !ok || topic == "" || topic[0] == '_' && IsPattern(pattern) || topic[0] == '$' && pattern[0] != '$' {
+	if !ok || topic == "" || (topic[0] == '_' && IsPattern(pattern)) || (topic[0] == '$' && pattern[0] != '$') {
 		return false
 	}
 	for pattern != address.AnyTokens {
@@ -76,7 +76,8 @@ func (s *Spec) Matches(topic string) bool {
 		case pattern == "" || pattern[0] != topic[0]:
 			return false
 		}
-		pattern, topic = pattern[1:], topic[1:]
+		pattern = pattern[1:]
+		topic = topic[1:]
 	}
 	return true
 }
@@ -91,10 +92,12 @@ func Samples(pattern, word string, depth int) (samples []string) {
 		if next == address.AnyToken {
 			next = word
 		}
-		if sample += next; rest == "" {
+		sample += next
+		if rest == "" {
 			return []string{sample}
 		}
-		sample, pattern = sample+rest[:1], rest[1:]
+		sample = sample + rest[:1]
+		pattern = rest[1:]
 	}
 	if sample != "" {
 		samples = append(samples, sample[:len(sample)-1])

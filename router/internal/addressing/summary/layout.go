@@ -58,7 +58,8 @@ func (l *Layout) partFor(bytes int) *Part {
 func (l *Layout) Remove(p *Part, key string) {
 	i := slices.Index(p.keys, key)
 	p.keys = slices.Delete(p.keys, i, i+1)
-	if l.resize(p, -len(key)); !p.open {
+	l.resize(p, -len(key))
+	if !p.open {
 		p.open, l.open = true, append(l.open, p)
 	}
 }
@@ -83,7 +84,9 @@ func (p *Part) Touch() {
 	if p.older != nil {
 		p.older.newer = p.newer
 	}
-	if p.older, p.newer = l.newest, nil; p.older != nil {
+	p.older = l.newest
+	p.newer = nil
+	if p.older != nil {
 		p.older.newer = p
 	}
 	l.newest = p

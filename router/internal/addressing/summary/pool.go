@@ -50,13 +50,15 @@ func (p *Pool) Compile(part []byte, maxBytes int) (c *Compiled, short int) {
 	if err != nil || d.Len() > 0 || count == 0 {
 		return nil, 0
 	}
-	c, before := new(Compiled), p.bytes
+	c = new(Compiled)
+	before := p.bytes
 	for range count {
 		e := p.acquire(&body)
 		if e == nil {
 			break
 		}
-		if c.entries = append(c.entries, e); p.bytes > maxBytes {
+		c.entries = append(c.entries, e)
+		if p.bytes > maxBytes {
 			short = max(p.bytes-before, 1)
 			break
 		}
@@ -98,7 +100,8 @@ func (p *Pool) Release(c *Compiled) {
 		return
 	}
 	for _, e := range c.entries {
-		if e.uses--; e.uses == 0 {
+		e.uses--
+		if e.uses == 0 {
 			delete(p.filters, e.key)
 			p.bytes -= e.size()
 		}

@@ -101,7 +101,8 @@ func (r *Replica) compile(replaced []*replicaPart, maxCompiled int) {
 		if p.compiled != nil {
 			continue
 		}
-		if p.compiled, _ = r.pool.Compile(p.encoded, maxCompiled); p.compiled == nil {
+		p.compiled, _ = r.pool.Compile(p.encoded, maxCompiled)
+		if p.compiled == nil {
 			break
 		}
 		p.encoded = nil

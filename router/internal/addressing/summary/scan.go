@@ -88,12 +88,14 @@ func (s *Scan) sendable() bool { return s.Needs() > 0 && !s.tooLong() }
 // Include adds the filters of l for which needs returns true, or all of them if needs is nil. The caller holds the lock
 // that guards l. If the result of needs for a key has changed, the caller must have called Touch on that key's part.
 func (s *Scan) Include(l *Layout, needs func(key string) bool) {
-	if s.bytes += l.bytes; s.tooLong() || l.newest == nil {
+	s.bytes += l.bytes
+	if s.tooLong() || l.newest == nil {
 		return
 	}
 	t := s.tracker.track(l)
 	s.included = append(s.included, includedLayout{t, l.newest.id})
-	since, first := t.removed, len(s.missing)
+	since := t.removed
+	first := len(s.missing)
 	if s.sendable() {
 		since = t.added
 	}
@@ -123,7 +125,8 @@ func (s *Scan) Include(l *Layout, needs func(key string) bool) {
 func (t *Tracker) track(l *Layout) *trackedLayout {
 	tracked := t.layouts[l]
 	if tracked == nil {
-		if tracked = (&trackedLayout{parts: map[*Part]trackedPart{}}); t.layouts == nil {
+		tracked = (&trackedLayout{parts: map[*Part]trackedPart{}})
+		if t.layouts == nil {
 			t.layouts = map[*Layout]*trackedLayout{}
 		}
 		t.layouts[l] = tracked
@@ -202,7 +205,8 @@ func (s *Scan) finish(maxPart, room int) (u Update, changed bool) {
 		if l.seen == t.scans && !s.tooLong() {
 			continue
 		}
-		l.removed, l.added = 0, 0
+		l.removed = 0
+		l.added = 0
 		for part := range l.parts {
 			remove(l, part)
 		}
@@ -231,7 +235,8 @@ func (s *Scan) finish(maxPart, room int) (u Update, changed bool) {
 			l.tracked.added = l.newest
 		}
 	}
-	u.More, u.Complete = room < 0, u.Complete && t.bytes > 0
+	u.More = room < 0
+	u.Complete = u.Complete && t.bytes > 0
 	changed = len(u.Changes) > 0 || u.Complete != t.complete
 	t.complete = u.Complete
 	return u, changed

@@ -53,7 +53,7 @@ type passwordCheck struct {
 // usersFor returns the set of users against which a name is checked. The users file takes precedence over the mesh's users,
 // because it is the site's own.
 func (c passwordCheck) usersFor(name string) *auth.Users {
-	if c.file == nil || c.mesh != nil && has(c.mesh.users, name) && !has(c.file, name) {
+	if c.file == nil || (c.mesh != nil && has(c.mesh.users, name) && !has(c.file, name)) {
 		return c.mesh.users
 	}
 	return c.file

@@ -36,7 +36,7 @@ func (l *Login) Opened(mechanism string, onDeadline func()) {
 	switch {
 	case l.token.User != "":
 		l.hold(l.token)
-	case l.Listener == nil || l.Listener.OAuthProvider == "" || mechanism != "" && mechanism != sasl.MechanismAnonymous:
+	case l.Listener == nil || l.Listener.OAuthProvider == "" || (mechanism != "" && mechanism != sasl.MechanismAnonymous):
 	case l.Listener.AuthenticatePeer:
 		l.state = tokenRequired
 		l.setDeadline(l.Began.Add(cmp.Or(l.Listener.HandshakeTimeout, driver.DefaultHandshakeTimeout)))
@@ -78,13 +78,15 @@ func (l *Login) Expire() (groups []string, valid bool) {
 // Closed is called when the connection closes. It stops the timer, and makes Put refuse any token that is still being
 // verified.
 func (l *Login) Closed() {
-	if l.state = tokenEnded; l.expiry != nil {
+	l.state = tokenEnded
+	if l.expiry != nil {
 		l.expiry.Stop()
 	}
 }
 
 func (l *Login) hold(id oauth.Identity) {
-	if l.state, l.token = tokenHeld, id; !id.Expires.Before(l.longest.Expires) {
+	l.state, l.token = tokenHeld, id
+	if !id.Expires.Before(l.longest.Expires) {
 		l.longest = id
 	}
 	l.setDeadline(id.Expires)

@@ -26,7 +26,8 @@ type Service struct{ *auth.Service }
 // without TLS.
 func NewService(cfg config.AuthService, p *tlsprofile.Profile, sockets listen.Sockets, routerID, version string) Service {
 	s := Service{auth.NewService(cfg.Name)}
-	s.Realm, s.UseGroups = cfg.Realm, cfg.UseGroups
+	s.Realm = cfg.Realm
+	s.UseGroups = cfg.UseGroups
 	properties, _ := encoding.AppendAny(nil, encoding.Map{
 		{Key: amqp.Symbol("product"), Value: qd.Product}, {Key: amqp.Symbol("version"), Value: version},
 	})

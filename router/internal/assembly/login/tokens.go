@@ -23,7 +23,8 @@ func (t *Tokens) offer(l *Login, others []sasl.ServerMechanism) (mechs []sasl.Se
 	verify := func(ctx context.Context, token string) (identity string, ok bool, err error) {
 		id, err := p.Verify(ctx, l.From, token)
 		if refusal, is := errors.AsType[*oauth.Refusal](err); is {
-			l.tried, l.Reason = p.Claimed(token), refusal.Why
+			l.tried = p.Claimed(token)
+			l.Reason = refusal.Why
 			return "", false, nil
 		} else if err != nil {
 			return "", false, err

@@ -68,7 +68,7 @@ func (r *Router) ApplyDocument(dir enroll.Dir, d *enroll.Document) error {
 	var known config.Problems
 	tx, err := r.Store.LoadNext(func(last *config.Config) (*config.Config, error) {
 		if m := last.Mesh; m != nil && last.MeshDir() == string(dir) {
-			if m.Version > d.Version || m.Version == d.Version && bytes.Equal(m.Verifiers, d.Verifiers) {
+			if m.Version > d.Version || (m.Version == d.Version && bytes.Equal(m.Verifiers, d.Verifiers)) {
 				return nil, nil
 			}
 		}

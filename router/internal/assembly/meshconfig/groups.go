@@ -18,7 +18,8 @@ func groupEffects(e entities.Effect, running, next *config.Config) (effects []en
 		return nil
 	}
 	is := func(v config.Vhost) bool { return e.What == "vhost "+v.Hostname }
-	old, now := slices.IndexFunc(running.Vhosts, is), slices.IndexFunc(next.Vhosts, is)
+	old := slices.IndexFunc(running.Vhosts, is)
+	now := slices.IndexFunc(next.Vhosts, is)
 	if old < 0 || now < 0 {
 		return nil
 	}
@@ -44,7 +45,8 @@ func userWarnings(dir enroll.Dir, c *config.Config) (warnings []string) {
 	}
 	kinds := map[string]string{policy.Anonymous: "", config.AnyUser: ""} // names of kind "" need no group
 	for _, m := range members {
-		if kinds[m.Name] = ""; m.Role == enroll.Client && m.State == "joined" {
+		kinds[m.Name] = ""
+		if m.Role == enroll.Client && m.State == "joined" {
 			kinds[m.Name] = "client"
 		}
 	}

@@ -18,7 +18,8 @@ func (r *Router) PreviewDocument(dir enroll.Dir, d *enroll.Document) (p enroll.P
 	if err != nil {
 		return p, err
 	}
-	overridden, digests := r.Managed.Changes(), r.Managed.SectionDigests()
+	overridden := r.Managed.Changes()
+	digests := r.Managed.SectionDigests()
 	effects, err := entities.Preview(running, next, overridden, digests)
 	if err != nil {
 		return p, err

@@ -109,7 +109,7 @@ func closedFor(cause *transport.CloseCause) bool {
 // connections are throttled, because clients can provoke many of them. Routers and the primary connections of connectors are
 // few, and each of their lines matters.
 func (c *connection) lines(s *Server, kind string) zerolog.Logger {
-	if !c.In && !c.pooled || c.Role.BetweenRouters() {
+	if (!c.In && !c.pooled) || c.Role.BetweenRouters() {
 		return c.Log
 	}
 	return c.Log.Sample(s.logs.Throttle(logging.Server, kind))

@@ -125,8 +125,12 @@ func (s *Server) reconcile(profile string, m *enroll.Member) (err error) {
 // former address is kept while it lasts.
 func serves(e *store.Entity[config.Connector], c config.Connector) bool {
 	if old := &e.Value; isConnected(e) {
-		c.Host, c.Port, c.WebSocket, c.WebSocketPath = old.Host, old.Port, old.WebSocket, old.WebSocketPath
-		c.SSLProfile, c.TunnelSSLProfile = old.SSLProfile, old.TunnelSSLProfile
+		c.Host = old.Host
+		c.Port = old.Port
+		c.WebSocket = old.WebSocket
+		c.WebSocketPath = old.WebSocketPath
+		c.SSLProfile = old.SSLProfile
+		c.TunnelSSLProfile = old.TunnelSSLProfile
 	}
 	return reflect.DeepEqual(e.Value, c)
 }
@@ -146,7 +150,8 @@ func (s *Server) dialerTo(site enroll.Site, mesh *tlsprofile.Profile) listen.Dia
 		d.TLS = mesh.Client(at.Host, false)
 		return d
 	}
-	if d.TunnelTLS = mesh.Client(at.Host, false); outer != "" {
+	d.TunnelTLS = mesh.Client(at.Host, false)
+	if outer != "" {
 		d.TLS = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: at.Host}
 	}
 	for _, e := range s.Store.SSLProfiles.All() {
@@ -161,7 +166,12 @@ func (s *Server) dialerTo(site enroll.Site, mesh *tlsprofile.Profile) listen.Dia
 func connectorTo(site enroll.Site, c config.Connector, profile string) config.Connector {
 	at := site.Address
 	c.Pos, c.Name, c.DiscoverSites, c.PeerIDs = config.Position{}, discoveredPrefix+site.Name, false, []string{site.Name}
-	c.Host, c.Port, c.WebSocket, c.WebSocketPath, c.TunnelHostname, c.VerifyHostname = at.Host, at.Port, at.Scheme != "", at.Path, "", true
+	c.Host = at.Host
+	c.Port = at.Port
+	c.WebSocket = at.Scheme != ""
+	c.WebSocketPath = at.Path
+	c.TunnelHostname = ""
+	c.VerifyHostname = true
 	c.SSLProfile, c.TunnelSSLProfile = at.Profiles(profile)
 	return c
 }

@@ -84,8 +84,11 @@ func (s *Server) AddClientRoute(cfg config.LinkRoute, c *live.Connection) (uint6
 	if s.state.Find(c.ID) != c {
 		return 0, errors.New("the client that asked for the link route has disconnected")
 	}
-	id, route := s.Store.LinkRoutes.NextID(), newRoute(&cfg)
-	route.Client, route.Access, route.Edge = c.Driver.Conn(), c.Handler, c.Role == config.RoleEdge
+	id := s.Store.LinkRoutes.NextID()
+	route := newRoute(&cfg)
+	route.Client = c.Driver.Conn()
+	route.Access = c.Handler
+	route.Edge = c.Role == config.RoleEdge
 	s.clientRoutes[id] = clientRoute{management.LinkRoute{ID: id, LinkRoute: cfg, Active: true, Client: c.ID, Container: c.Handler.Container}, route}
 	s.shared.Routes.Add(route)
 	return id, nil

@@ -59,7 +59,8 @@ func (s *Server) newListener(tx *store.Tx, step store.Step[config.Listener]) (_ 
 		}
 		l.methods = append(l.methods, passwords)
 	}
-	if l.methods = append(l.methods, login.Anonymous{}); l.tokens != nil {
+	l.methods = append(l.methods, login.Anonymous{})
+	if l.tokens != nil {
 		l.methods = append(l.methods, l.tokens)
 	}
 	if cfg.SASLPlugin != "" {

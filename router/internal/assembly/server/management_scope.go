@@ -13,9 +13,9 @@ func (s *Server) managementScope(c *connection) string {
 	}
 	own, others := c.Handler.Principal().ManagementReach()
 	switch {
-	case !own || c.guest != nil && c.guest.NearLimit():
+	case !own || (c.guest != nil && c.guest.NearLimit()):
 		return ""
-	case !others || s.Uplinks != nil && !s.Uplinks.MayManage():
+	case !others || (s.Uplinks != nil && !s.Uplinks.MayManage()):
 		return wire.ManagesRouter
 	}
 	return wire.ManagesMesh

@@ -20,7 +20,8 @@ func (s *Server) newProvider(tx *store.Tx, step store.Step[config.OAuthProvider]
 	if p := profile(tx, step.New.Value.SSLProfile); p != nil {
 		n.TLS = func(host string) *tls.Config { return p.Client(host, true) }
 	}
-	p, tokens := oauth.New(step.New.Value.Spec, n, s.tokens, s.logs.Logger(logging.Server)), new(login.Tokens)
+	p := oauth.New(step.New.Value.Spec, n, s.tokens, s.logs.Logger(logging.Server))
+	tokens := new(login.Tokens)
 	if step.Old != nil {
 		tokens = step.Old.Live.(*login.Tokens)
 		p.Inherit(tokens.Load()) // the issuer may be unreachable now
@@ -33,7 +34,8 @@ func (s *Server) newProvider(tx *store.Tx, step store.Step[config.OAuthProvider]
 }
 
 func (s *Server) stopProvider(e *store.Entity[config.OAuthProvider]) {
-	if s.Tasks.cancel(e); s.Store.Providers.Get(e.ID) == nil {
+	s.Tasks.cancel(e)
+	if s.Store.Providers.Get(e.ID) == nil {
 		e.Live.(*login.Tokens).Store(nil)
 	}
 }

@@ -63,8 +63,10 @@ func (s *Server) dialPooled(life context.Context, cn *connector, at listen.Place
 				used = true
 				opened(b)
 			}}
-			if err = s.serveOutgoing(ctx, cn, c, id, at, peer, nil); used {
-				ended, err = err, nil
+			err = s.serveOutgoing(ctx, cn, c, id, at, peer, nil)
+			if used {
+				ended = err
+				err = nil
 			}
 			return err
 		})

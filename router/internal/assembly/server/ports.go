@@ -134,7 +134,8 @@ func (l *listener) release(tx *store.Tx) {
 }
 
 func (s *Server) cannotListen(tx *store.Tx, failed store.Step[config.Listener], err error) error {
-	l, holder := failed.New.Live.(*listener), ""
+	l := failed.New.Live.(*listener)
+	holder := ""
 	for _, e := range s.Store.Listeners.Result(tx) {
 		if e.Live.(*listener).blocks(l) {
 			holder = e.Key
@@ -163,11 +164,14 @@ func listenError(tx *store.Tx, cfg *config.Listener, holder string, err error) e
 	if errors.As(err, &number) {
 		err = number
 	}
-	why, hint := err.Error(), ""
+	why := err.Error()
+	hint := ""
 	switch number {
 	case platform.ErrAddrInUse:
-		if hint = "; stop the process that uses the port"; holder != "" {
-			why, hint = fmt.Sprintf("the listener %q of this router already uses the port", holder), ""
+		hint = "; stop the process that uses the port"
+		if holder != "" {
+			why = fmt.Sprintf("the listener %q of this router already uses the port", holder)
+			hint = ""
 		}
 	case platform.ErrAddrNotAvailable:
 		why = "this host does not have that address"

@@ -33,7 +33,7 @@ func (s *Server) tapPeer(c *connection) *tap.Peer {
 // screenRequests).
 func (s *Server) tapCaller(c *connection) tap.Caller {
 	caller := c.caller(c.Handler.User, c.Driver.Conn().Remote())
-	if s.IsSite() && c.acceptedBy != nil && !c.acceptedBy.fromFile || !c.In {
+	if (s.IsSite() && c.acceptedBy != nil && !c.acceptedBy.fromFile) || !c.In {
 		caller = policy.Caller{User: access.Anonymous, Vhost: caller.Vhost, Host: caller.Host}
 	}
 	return tap.Caller{User: caller.User, Alias: caller.Alias, Groups: caller.Groups, Vhost: caller.Vhost, Host: caller.Host}

@@ -45,15 +45,15 @@ func (s *shutdown) survey() *survey {
 		}
 		a := s.look(c)
 		onlySubscribes := !a.working && !a.sends && slices.ContainsFunc(a.sources, s.isAnnounced)
-		if a.sent > 0 || a.got > 0 && !onlySubscribes {
+		if a.sent > 0 || (a.got > 0 && !onlySubscribes) {
 			s.busyAt[c.ID] = time.Now()
 		}
 		if a.delivered != s.fed[c.ID].count {
 			s.fed[c.ID] = lastDelivery{a.delivered, time.Now()}
 		}
 		v.pending.add(a.expected)
-		v.routing = v.routing || c.Role == config.RoleNormal && a.routed && !a.onward
-		v.sending = v.sending || c.Role == config.RoleNormal && a.sending
+		v.routing = v.routing || (c.Role == config.RoleNormal && a.routed && !a.onward)
+		v.sending = v.sending || (c.Role == config.RoleNormal && a.sending)
 		v.electing = v.electing || a.hasRole
 		if c.Role == config.RoleInterRouter {
 			v.inMesh = true
@@ -76,7 +76,7 @@ func (s *shutdown) partFinished() (done bool) {
 	v := s.survey()
 	// A receiver that gets messages and sends none loses nothing by staying.
 	s.stalled = slices.ContainsFunc(v.leaving, func(c *activity) bool {
-		unserved := c.sends || c.got == 0 && time.Since(s.fed[c.ID].at) >= settlingSettled
+		unserved := c.sends || (c.got == 0 && time.Since(s.fed[c.ID].at) >= settlingSettled)
 		return c.receives() && v.pending.reaches(c) && !c.sending && unserved
 	})
 	hasEdges := slices.ContainsFunc(v.leaving, func(c *activity) bool { return c.Role == config.RoleEdge })

@@ -41,13 +41,14 @@ func (d *digest) encode(b []byte, v reflect.Value) []byte {
 	case reflect.Struct:
 		for i := range v.NumField() {
 			f := v.Field(i)
-			if f.IsZero() || f.Kind() == reflect.Slice && f.Len() == 0 || f.Type() == reflect.TypeFor[config.Position]() {
+			if f.IsZero() || (f.Kind() == reflect.Slice && f.Len() == 0) || f.Type() == reflect.TypeFor[config.Position]() {
 				continue
 			}
 			switch name := v.Type().Field(i).Name; {
 			case name == "Cyrus": // comes from outside the section; Type.Refresh updates it
 			case f.Type() == reflect.TypeFor[auth.Secret](), name == "Password":
-				d.secret, b = d.secret+f.String()+"\x00", append(b, name...)
+				d.secret = d.secret + f.String() + "\x00"
+				b = append(b, name...)
 				if f.Type() != reflect.TypeFor[auth.Secret]() && (strings.HasPrefix(f.String(), "file:") || strings.HasPrefix(f.String(), "env:")) {
 					b = d.encode(b, f)
 				}

@@ -42,7 +42,8 @@ func (t *table) plan(tx *Tx) *plan {
 // add adds a step, unless there is one for its old entity.
 func (p *plan) add(s step) {
 	if s.Old == nil || !p.leaving[s.Old] {
-		p.steps, p.leaving[s.Old] = append(p.steps, s), true
+		p.steps = append(p.steps, s)
+		p.leaving[s.Old] = true
 	}
 }
 
@@ -59,9 +60,12 @@ func (t *table) result(tx *Tx) []*entity {
 
 // mergeFile plans the steps for the sections that differ from the last load.
 func (t *table) mergeFile(tx *Tx) {
-	p, file := t.plan(tx), t.kind.values(tx.File)
-	p.origins, p.deleted = map[*entity]digest{}, map[string][]digest{}
-	sums, unclaimed := make([]digest, len(file)), make(map[digest]int, len(file))
+	p := t.plan(tx)
+	file := t.kind.values(tx.File)
+	p.origins = map[*entity]digest{}
+	p.deleted = map[string][]digest{}
+	sums := make([]digest, len(file))
+	unclaimed := make(map[digest]int, len(file))
 	for i := range file {
 		sums[i] = digestOf(file[i])
 		unclaimed[sums[i]]++
@@ -82,8 +86,10 @@ func (t *table) mergeFile(tx *Tx) {
 	// Any other section adopts an equal entity, or else replaces the one with its key.
 	byKey := map[string][]*entity{}
 	for _, e := range rest {
-		if p.origins[e] = e.sum; !claim(e.sum) {
-			if p.origins[e] = (digest{}); e.origin.valid() || !t.kind.options().SharedKeys || t.nameOf(e.value) != "" {
+		p.origins[e] = e.sum
+		if !claim(e.sum) {
+			p.origins[e] = (digest{})
+			if e.origin.valid() || !t.kind.options().SharedKeys || t.nameOf(e.value) != "" {
 				byKey[e.Key] = append(byKey[e.Key], e)
 			}
 		}
@@ -93,7 +99,8 @@ func (t *table) mergeFile(tx *Tx) {
 			s := step{New: t.kind.newEntity(t.kind.key(file[i]), file[i], d)}
 			s.New.origin = d
 			if list := byKey[s.New.Key]; len(list) > 0 {
-				s.Old, byKey[s.New.Key] = list[0], list[1:]
+				s.Old = list[0]
+				byKey[s.New.Key] = list[1:]
 			}
 			p.add(s)
 		}
@@ -246,7 +253,8 @@ func (t *table) publish(p *plan) {
 		}
 	}
 	for k := range stale {
-		if t.index[k] = slices.DeleteFunc(t.index[k], func(e *entity) bool { return p.leaving[e] }); len(t.index[k]) == 0 {
+		t.index[k] = slices.DeleteFunc(t.index[k], func(e *entity) bool { return p.leaving[e] })
+		if len(t.index[k]) == 0 {
 			delete(t.index, k)
 		}
 	}

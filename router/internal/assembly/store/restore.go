@@ -41,15 +41,18 @@ func (s *Store) Restore(running, next *config.Config, differs map[Ref]bool, over
 }
 
 func (t *table) restore(running, next *config.Config, differs map[Ref]bool, overridden func(Ref) (string, bool)) {
-	groups, known := map[Ref][]*entity{}, map[string]digest{}
+	groups := map[Ref][]*entity{}
+	known := map[string]digest{}
 	p := &plan{deleted: t.deleted}
 	for _, c := range []*config.Config{running, next} {
 		t.eachSection(c, func(r Ref, v any) {
-			d, group := digestOf(v), groups[r]
+			d := digestOf(v)
+			group := groups[r]
 			if differs[r] == (c == running) { // equal attributes may be spelled differently, so prefer the file's
 				e := t.kind.newEntity(r.Key, v, d)
 				e.origin = d
-				group, p.steps = append(group, e), append(p.steps, step{New: e})
+				group = append(group, e)
+				p.steps = append(p.steps, step{New: e})
 			}
 			groups[r], known[d.String()] = group, d
 		})
@@ -69,8 +72,10 @@ func (t *table) restore(running, next *config.Config, differs map[Ref]bool, over
 			}
 		}
 		for _, e := range group {
-			if e.origin = (digest{}); len(replaced) > 0 {
-				e.origin, replaced = replaced[0], replaced[1:]
+			e.origin = (digest{})
+			if len(replaced) > 0 {
+				e.origin = replaced[0]
+				replaced = replaced[1:]
 			}
 		}
 		t.deleted[r.Key] = replaced

@@ -15,7 +15,9 @@ func (tx *Tx) Summary() []string {
 	changes := tx.Changes
 	var stopped, added, totals []string
 	for len(changes) > 0 {
-		section, count, lines := changes[0].Kind, map[Op]int{}, []string(nil)
+		section := changes[0].Kind
+		count := map[Op]int{}
+		lines := []string(nil)
 		for ; len(changes) > 0 && changes[0].Kind == section; changes = changes[1:] {
 			switch c := changes[0]; {
 			case section == "router", section == "log": // in the transaction's notes
@@ -29,7 +31,8 @@ func (tx *Tx) Summary() []string {
 				lines = append(lines, fmt.Sprintf("%s %q %s", section, c.Key, c.Op))
 			}
 		}
-		stopped, lines = append(lines, stopped...), nil
+		stopped = append(lines, stopped...)
+		lines = nil
 		for i, op := range []Op{Added, Replaced, Removed} {
 			if count[op] > 0 {
 				lines = append(lines, fmt.Sprint(count[op], []string{" added", " changed", " removed"}[i]))

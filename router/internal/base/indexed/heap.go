@@ -78,7 +78,8 @@ func (h *Heap[V]) Remove(pos *int32) {
 	if *pos == 0 {
 		return
 	}
-	i, n := int(*pos-1), len(h.slots)-1
+	i := int(*pos - 1)
+	n := len(h.slots) - 1
 	last := h.slots[n]
 	h.slots[n] = heapSlot[V]{}
 	h.slots, *pos = h.slots[:n], 0

@@ -59,7 +59,8 @@ func open(path string, flag int, security *windows.SECURITY_DESCRIPTOR) (*os.Fil
 	case flag&(os.O_WRONLY|os.O_RDWR) != 0:
 		access |= windows.GENERIC_WRITE
 	}
-	disposition, attributes := uint32(windows.OPEN_EXISTING), uint32(windows.FILE_ATTRIBUTE_NORMAL)
+	disposition := uint32(windows.OPEN_EXISTING)
+	attributes := uint32(windows.FILE_ATTRIBUTE_NORMAL)
 	switch {
 	case flag&os.O_EXCL != 0:
 		disposition = windows.CREATE_NEW

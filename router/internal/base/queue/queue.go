@@ -75,7 +75,8 @@ func (q *Queue[T]) PutBack(priority uint8, back []T, older func(a, b *T) bool) {
 			n++
 		}
 		l.items = slices.Insert(l.items, at, back[:n]...)
-		from, back = at+n, back[n:]
+		from = at + n
+		back = back[n:]
 	}
 }
 
@@ -153,7 +154,8 @@ func (q *Queue[T]) Levels() iter.Seq[[]T] {
 // level returns the level to which the caller adds entries.
 func (q *Queue[T]) level(priority uint8) *level[T] {
 	if q.levels == nil {
-		if q.levels, _ = levelsPool.Get().(*levels[T]); q.levels == nil {
+		q.levels, _ = levelsPool.Get().(*levels[T])
+		if q.levels == nil {
 			q.levels = new(levels[T])
 		}
 	}
@@ -167,10 +169,13 @@ func (q *Queue[T]) tidy(priority uint8) {
 	if l.head < len(l.items) {
 		return
 	}
-	if l.items, l.head = l.items[:0], 0; cap(l.items) > maxPooled {
+	l.items = l.items[:0]
+	l.head = 0
+	if cap(l.items) > maxPooled {
 		l.replace(nil)
 	}
-	if q.levels.used &^= 1 << priority; q.levels.used == 0 {
+	q.levels.used &^= 1 << priority
+	if q.levels.used == 0 {
 		levelsPool.Put(q.levels)
 		q.levels = nil
 	}
@@ -180,7 +185,8 @@ func (q *Queue[T]) tidy(priority uint8) {
 func (l *level[T]) slide() {
 	n := copy(l.items, l.items[l.head:])
 	clear(l.items[n:])
-	l.items, l.head = l.items[:n], 0
+	l.items = l.items[:n]
+	l.head = 0
 }
 
 // grow moves the entries to more memory, unless they are too many for the pools.
@@ -206,5 +212,6 @@ func (l *level[T]) replace(items []T) {
 		old := l.items[:0]
 		itemPools[class].Put(&old)
 	}
-	l.items, l.head = items, 0
+	l.items = items
+	l.head = 0
 }

@@ -82,11 +82,13 @@ func (a *Account) Take(c Claim) (release func(), refusal *amqp.Error) {
 	}
 	l.claimed.add(&need, 1)
 	a.count(&c.Cost, 1)
-	if it.links++; it.lightest == nil || a.held[Memory] < it.lightest.held[Memory] {
+	it.links++
+	if it.lightest == nil || a.held[Memory] < it.lightest.held[Memory] {
 		it.lightest = a
 	}
 	l.items[c.Item] = it
-	key, cost := c.Item, c.Cost
+	key := c.Item
+	cost := c.Cost
 	return func() { a.release(key, cost) }, nil
 }
 
@@ -107,10 +109,12 @@ func (a *Account) release(key Item, cost Usage) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	it := l.items[key]
-	if it.links--; it.lightest == a {
+	it.links--
+	if it.lightest == a {
 		it.lightest = nil
 	}
-	if l.items[key] = it; it.links == 0 {
+	l.items[key] = it
+	if it.links == 0 {
 		delete(l.items, key)
 		l.items = shrink.Map(l.items, &l.maxItems)
 	}
@@ -135,7 +139,8 @@ func (a *Account) enter() {
 	if a.groups != nil {
 		return
 	}
-	l, o := a.ledger, &a.owner
+	l := a.ledger
+	o := &a.owner
 	l.accounts[a] = struct{}{}
 	ids := []groupID{{User, o.Tenant, o.User}}
 	if o.Edge {
@@ -161,7 +166,8 @@ func (a *Account) leaveIfIdle() {
 	}
 	delete(a.ledger.accounts, a)
 	for _, g := range a.groups {
-		if g.accounts--; g.accounts == 0 {
+		g.accounts--
+		if g.accounts == 0 {
 			delete(a.ledger.groups, g.id)
 		}
 	}

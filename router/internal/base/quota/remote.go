@@ -52,7 +52,8 @@ func locationCost(key string) int64 { return locationBytes + int64(len(key)) }
 // of the key that it keeps, so a key that does not fit is never copied.
 func (r *Remote) Take(router, key string, urgent bool) (kept string, fits bool) {
 	k, known := r.keys[key]
-	need, held := locationCost(key), r.routers[router]
+	need := locationCost(key)
+	held := r.routers[router]
 	if urgent {
 		held = 0
 	}
@@ -94,7 +95,8 @@ func (r *Remote) Put(router, key string) (kept string) {
 func (r *Remote) Held(router string) int64 { return r.routers[router] }
 
 func (r *Remote) put(router, key string, k remoteKey, need int64) (kept string) {
-	if key = strings.Clone(key); k.bytes > 0 {
+	key = strings.Clone(key)
+	if k.bytes > 0 {
 		k.routers++
 		r.keys[key] = k
 	}
@@ -106,10 +108,12 @@ func (r *Remote) put(router, key string, k remoteKey, need int64) (kept string) 
 // Release undoes Take.
 func (r *Remote) Release(router, key string) {
 	k, freed := r.keys[key], locationCost(key)
-	if r.routers[router] -= freed + int64(k.bytes); r.routers[router] == 0 {
+	r.routers[router] -= freed + int64(k.bytes)
+	if r.routers[router] == 0 {
 		delete(r.routers, router)
 	}
-	if k.routers--; k.routers > 0 {
+	k.routers--
+	if k.routers > 0 {
 		r.keys[key] = k
 	} else if k.bytes > 0 {
 		delete(r.keys, key)

@@ -74,7 +74,8 @@ func (r *Routing) Release(n int64) {
 		r.release(n)
 		return
 	}
-	if r.garbage.Add(n); !r.collecting.Swap(true) {
+	r.garbage.Add(n)
+	if !r.collecting.Swap(true) {
 		go r.collect()
 	}
 }
@@ -84,7 +85,8 @@ func (r *Routing) collect() {
 		n := r.garbage.Swap(0)
 		runtime.GC()
 		r.release(n)
-		if r.collecting.Store(false); r.garbage.Load() == 0 || r.collecting.Swap(true) {
+		r.collecting.Store(false)
+		if r.garbage.Load() == 0 || r.collecting.Swap(true) {
 			return
 		}
 	}

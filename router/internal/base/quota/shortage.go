@@ -66,7 +66,8 @@ func (a *Account) refusal(t Total, limit int64, heavy holding, reported bool) *a
 	if a.owner.Edge {
 		router = "the interior router"
 	}
-	who, held := a.name(heavy.tier, reported), t.Amount(heavy.held[t])
+	who := a.name(heavy.tier, reported)
+	held := t.Amount(heavy.held[t])
 	if heavy.held[t] < limit/minorShare {
 		return amqp.Errorf(amqp.CondResourceLimitExceeded, "%s is near its limit of %s because of other connections: %s has only %s; "+
 			"try again later, or find the heaviest with sluice stat problems", router, t.Describe(limit), who, held)
@@ -113,7 +114,7 @@ func (l *Ledger) culprit(t Total) (c Culprit) {
 			continue // a client's links count only at its edge router
 		}
 		user := a.groups[0]
-		if user.held[t] > c.UserHeld || user.held[t] == c.UserHeld && a.held[t] > c.Held {
+		if user.held[t] > c.UserHeld || (user.held[t] == c.UserHeld && a.held[t] > c.Held) {
 			c = Culprit{a.owner, a.links, a.held[t], user.accounts, user.held[t]}
 		}
 	}

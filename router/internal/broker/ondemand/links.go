@@ -174,7 +174,7 @@ func (c *Links) review() {
 	}
 	c.reviewing = true
 	leaving := c.closed != nil && len(c.senders) == 0
-	if leaving && c.shared > 0 || c.shared > maxPlain {
+	if (leaving && c.shared > 0) || c.shared > maxPlain {
 		c.endShared()
 	}
 	for _, t := range slices.Clone(c.linked) {

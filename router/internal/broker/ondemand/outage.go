@@ -120,7 +120,7 @@ func (t *target) giveUp(why string) {
 // Abandon implements leftover.Orphan. It drops the messages that still wait for a broker when the router stops.
 func (c *Links) Abandon() {
 	for _, t := range c.targets {
-		if t.state == finding && t.outage.Begun() || t.state == shared {
+		if (t.state == finding && t.outage.Begun()) || t.state == shared {
 			t.discardResent()
 			t.giveUp("the router has stopped before their broker connected")
 			t.end()

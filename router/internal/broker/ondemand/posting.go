@@ -56,7 +56,7 @@ func (f *forwarder) Posting(state messaging.DeliveryState, to []byte) links.Post
 	c, text := f.of, cmp.Or(f.waypoint, string(to))
 	x := c.Client.Transactions.Of(state)
 	mayRoute := f.waypoint == "" && c.Routes.MayRoute(text)
-	if !x.Active() || !mayRoute && !c.Routes.IsWaypoint(text, nil) || c.knowsPlain(text, x) {
+	if !x.Active() || (!mayRoute && !c.Routes.IsWaypoint(text, nil)) || c.knowsPlain(text, x) {
 		return nil
 	}
 	if f.waypoint != "" && x.ID().Local() { // transaction.Plain refuses the message

@@ -53,7 +53,7 @@ func (f *forwarder) parkShared(batch []*links.Delivery) (rest []*links.Delivery)
 	var t *target
 	var previous *links.Delivery
 	for _, d := range batch {
-		if previous == nil || f.waypoint == "" && (!bytes.Equal(d.To(), previous.To()) || d.Phase() != previous.Phase()) {
+		if previous == nil || (f.waypoint == "" && (!bytes.Equal(d.To(), previous.To()) || d.Phase() != previous.Phase())) {
 			t = nil
 			if f.waypoint != "" || d.Phase() == address.PhaseDefault {
 				t = f.sharedTarget(d)

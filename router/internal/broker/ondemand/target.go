@@ -86,7 +86,8 @@ func (t *target) discard() {
 
 // become changes the state, and updates the connection's counts and its list of linked targets.
 func (t *target) become(next state) {
-	c, was := t.of, t.state
+	c := t.of
+	was := t.state
 	t.state = next
 	c.count(was, -1)
 	c.count(t.state, 1)
@@ -169,7 +170,9 @@ func (t *target) ask() {
 	if t.capability != "" {
 		a.Target.Target.Capabilities = []amqp.Symbol{amqp.Symbol(t.capability)}
 	}
-	t.wanted, t.since, t.asking = a, c.conn.Now, true
+	t.wanted = a
+	t.since = c.conn.Now
+	t.asking = true
 	q := routes.Attach{
 		Attach: a, Endpoint: t.from, Budgets: c.Budgets, Transacted: t.key.coordinator != nil,
 		Open:      func(q relay.Request) { t.routesAnswered(func() { t.enqueue(q) }) },
@@ -258,7 +261,8 @@ func (t *target) enqueue(q relay.Request) {
 
 // attach opens the link.
 func (t *target) attach() {
-	c, q := t.of, t.request
+	c := t.of
+	q := t.request
 	if !t.step(admitted) {
 		return
 	}
@@ -311,7 +315,9 @@ func (t *target) unlink() {
 	if t.feed != nil {
 		t.feed.Close()
 		t.address.Forsake()
-		t.address, t.sender, t.feed = nil, nil, nil
+		t.address = nil
+		t.sender = nil
+		t.feed = nil
 	}
 }
 

@@ -30,7 +30,8 @@ func (f *forwarder) withholds(d *links.Delivery, p *transport.Disposition, lost 
 	if t == nil || !f.of.conn.Quirks().JMS {
 		return false
 	}
-	r, now := &t.delayed, f.of.conn.Now
+	r := &t.delayed
+	now := f.of.conn.Now
 	if lost || !t.interest.Address.Takes() || f.of.lost != nil {
 		t.disconnect()
 		return true
@@ -51,7 +52,7 @@ func (f *forwarder) withholds(d *links.Delivery, p *transport.Disposition, lost 
 // mayHideLoss reports whether an outcome of this kind may be due to a lost receiver, and so has to be delayed.
 func (t *target) mayHideLoss(outcome messaging.StateKind) bool {
 	return t.interest.Address.Distribution == forward.Multicast ||
-		outcome == messaging.StateModified && t.of.Routes.HasOlderRouters(t.ingress().Text)
+		(outcome == messaging.StateModified && t.of.Routes.HasOlderRouters(t.ingress().Text))
 }
 
 // disconnect schedules the close of the client's connection, after which the client's library sends the unsettled messages
@@ -66,13 +67,15 @@ func (t *target) disconnect() {
 // passDelayed posts the delayed outcomes to their sessions again. They then reach the client, unless withholds finds that
 // the broker has been lost meanwhile.
 func (t *target) passDelayed() {
-	r, conn := &t.delayed, t.of.conn
+	r := &t.delayed
+	conn := t.of.conn
 	if len(r.posts) == 0 {
 		return
 	}
 	for _, p := range r.posts {
 		conn.Post(p)
 	}
-	r.posts, r.passTill = nil, conn.Now+int64(withdrawalTime)
+	r.posts = nil
+	r.passTill = conn.Now + int64(withdrawalTime)
 	conn.Wake(nil)
 }

@@ -39,11 +39,13 @@ func (p *Pool) Acquire(q Request) (l *Lease, ready bool) {
 }
 
 func (l *Lease) placeLocked() (ready bool) {
-	if l.member, l.err = l.pool.chooseLocked(&l.request); l.err != nil {
+	l.member, l.err = l.pool.chooseLocked(&l.request)
+	if l.err != nil {
 		return true
 	}
 	m := l.member
-	if l.reserved = m.holds[l.request.Group] == 0; l.reserved {
+	l.reserved = m.holds[l.request.Group] == 0
+	if l.reserved {
 		m.reserved++
 	}
 	l.countLocked(1)
@@ -54,9 +56,11 @@ func (l *Lease) placeLocked() (ready bool) {
 }
 
 func (l *Lease) countLocked(n int) {
-	m, q := l.member, &l.request
+	m := l.member
+	q := &l.request
 	count := func(key any) {
-		if m.holds[key] += n; m.holds[key] == 0 {
+		m.holds[key] += n
+		if m.holds[key] == 0 {
 			delete(m.holds, key)
 		}
 	}
@@ -67,7 +71,8 @@ func (l *Lease) countLocked(n int) {
 	}
 	if q.Group != nil {
 		l.pool.groups[q.Group] = m
-		if count(q.Group); m.holds[q.Group] == 0 {
+		count(q.Group)
+		if m.holds[q.Group] == 0 {
 			delete(l.pool.groups, q.Group)
 		}
 	}
@@ -140,7 +145,8 @@ func leastUsed(c *transport.Conn) (best *transport.Session) {
 		n := 0
 		s.Links(func(transport.Link) { n++ })
 		if !s.Ended() && (best == nil || n < fewest) {
-			best, fewest = s, n
+			best = s
+			fewest = n
 		}
 	})
 	return best

@@ -65,7 +65,8 @@ func newMember() *member {
 func (m *member) open(c *containers.Container) {
 	m.state, m.container, m.openedAt = open, c, time.Now()
 	local, remote := c.Conn.Config().ChannelMax, c.Conn.Remote().ChannelMax
-	m.limit, m.limitName = int(min(local, remote))+1, "the broker's channel-max"
+	m.limit = int(min(local, remote)) + 1
+	m.limitName = "the broker's channel-max"
 	if local < remote {
 		m.limitName = "the router's maxSessions"
 	}
@@ -80,8 +81,10 @@ func (m *member) free() int {
 }
 
 func (p *Pool) dialLocked(owner, name string) (*member, *amqp.Error) {
-	m, dial := newMember(), p.dial
-	m.owner, m.limit = owner, p.primary.limit
+	m := newMember()
+	dial := p.dial
+	m.owner = owner
+	m.limit = p.primary.limit
 	if !p.Start(func(ctx context.Context) { p.run(ctx, m, dial, name) }) {
 		return nil, amqp.Errorf(qd.CondNoRoute, "the router is shutting down")
 	}
@@ -115,7 +118,7 @@ func (p *Pool) run(ctx context.Context, m *member, dial Dial, name string) {
 	switch {
 	case m.owner != "": // the failure of one client's connection must not delay dials for other clients
 		p.failWaitingLocked(m, err)
-	case m.state == dialing || m.state == open && time.Since(m.openedAt) < redialDelay:
+	case m.state == dialing || (m.state == open && time.Since(m.openedAt) < redialDelay):
 		p.dialErr, p.failedAt = err, time.Now()
 	}
 	p.retireLocked(m)
@@ -143,7 +146,7 @@ func (p *Pool) awaitUnused(ctx context.Context, m *member) {
 		case <-time.After(idleTimeout):
 		}
 		p.mu.Lock()
-		if done = m.life.Err() != nil || m.state != tied && m.leases == 0; done {
+		if done = m.life.Err() != nil || (m.state != tied && m.leases == 0); done {
 			p.retireLocked(m)
 		}
 		p.mu.Unlock()

@@ -102,7 +102,8 @@ func (c *Coordinator) answer(m links.ControlMessage, err *amqp.Error) {
 		return
 	}
 	c.Endpoint().Conn().ReportRefusal(transport.Refusal{Err: err, Messages: 1, To: "$coordinator"})
-	if m.Done(messaging.Rejected(ForClient(c.Endpoint().Conn(), err))); m.Settled {
+	m.Done(messaging.Rejected(ForClient(c.Endpoint().Conn(), err)))
+	if m.Settled {
 		c.Endpoint().Conn().Defer(closing{c, err})
 	}
 }
@@ -145,7 +146,8 @@ func CoordinatorIn(s *transport.Session) (transacted, local bool) {
 	s.Links(func(l transport.Link) {
 		if l, ok := l.(interface{ Wanted() *frames.Attach }); ok && l.Wanted().Target.Coordinator != nil {
 			_, own := l.(*Coordinator)
-			transacted, local = true, local || own
+			transacted = true
+			local = local || own
 		}
 	})
 	return transacted, local

@@ -49,7 +49,8 @@ type outbox struct {
 func (o *outbox) add(m *message) {
 	m.number = len(o.queue)
 	o.queue = append(o.queue, m)
-	if o.left++; m.reply {
+	o.left++
+	if m.reply {
 		o.replies++
 	}
 }
@@ -97,14 +98,20 @@ func (o *outbox) feed() {
 		o.fail(o.oldest(), why)
 		o.lose(slices.Concat(o.released, o.queue, slices.Collect(maps.Values(o.sent))), LostFailed, why)
 		o.holding.x.delivered = o.holding.x.delivered || len(o.sent) > 0
-		o.queue, o.released, o.sent, o.left, o.replies = nil, nil, nil, 0, 0
+		o.queue = nil
+		o.released = nil
+		o.sent = nil
+		o.left = 0
+		o.replies = 0
 	}
 }
 
 func (o *outbox) sendNext(ep *transport.Endpoint) {
-	m, id := o.queue[0], o.nextID
+	m := o.queue[0]
+	id := o.nextID
 	o.queue[0], o.queue = nil, o.queue[1:]
-	if o.sent[id] = m; o.info.Address == "" {
+	o.sent[id] = m
+	if o.info.Address == "" {
 		m.to = o.address(m)
 	}
 	o.nextID++
@@ -118,13 +125,14 @@ func (o *outbox) sendNext(ep *transport.Endpoint) {
 // it waits only for the credit to send them, and not even for that if a reply has been released or the link's credit gate is
 // closed.
 func (o *outbox) awaited() bool {
-	return o.left > o.replies || len(o.queue) > 0 && len(o.released) == 0 && o.link.Gate() != links.GateClosed
+	return o.left > o.replies || (len(o.queue) > 0 && len(o.released) == 0 && o.link.Gate() != links.GateClosed)
 }
 
 // retry puts the released messages in front of the queue.
 func (o *outbox) retry() {
 	if len(o.released) > 0 {
-		o.queue, o.released = append(o.released, o.queue...), nil
+		o.queue = append(o.released, o.queue...)
+		o.released = nil
 		slices.SortFunc(o.queue, byNumber)
 	}
 	if len(o.queue) > 0 {
@@ -166,7 +174,8 @@ func (o *outbox) Disposed(first amqp.DeliveryNumber, n int, state messaging.Deli
 		}
 	}
 	o.lose(lost, v.cause, v.why)
-	if h.wake(); o.detached && len(o.sent) == 0 {
+	h.wake()
+	if o.detached && len(o.sent) == 0 {
 		h.conn.Defer(o)
 	}
 }
@@ -177,7 +186,8 @@ func (o *outbox) committed(m *message) bool { return m.reply || !o.holding.x.id.
 
 // remove takes a message that has its final outcome off the counts. Why is empty unless the message has failed.
 func (o *outbox) remove(m *message, why string) {
-	if o.left--; m.reply {
+	o.left--
+	if m.reply {
 		o.replies--
 	} else if why != "" {
 		o.fail(m, why)
@@ -250,10 +260,14 @@ func (o *outbox) detach(flush bool) {
 		o.lose(o.queue, LostFailed, "could not be forwarded")
 	}
 	for _, m := range o.sent {
-		m.frames, o.holding.x.delivered = nil, true
+		m.frames = nil
+		o.holding.x.delivered = true
 	}
-	o.queue, o.released, o.detached = nil, nil, true
-	if ep.Detach(true, nil); len(o.sent) == 0 {
+	o.queue = nil
+	o.released = nil
+	o.detached = true
+	ep.Detach(true, nil)
+	if len(o.sent) == 0 {
 		o.EndBatch()
 	}
 }

@@ -24,7 +24,8 @@ func (x *Transaction) AddPending() { x.pending.count++ }
 // discharge may go on at once.
 func (x *Transaction) DonePending() {
 	p := &x.pending
-	if p.count--; p.count == 0 && p.then != nil {
+	p.count--
+	if p.count == 0 && p.then != nil {
 		then := p.then
 		p.then = nil
 		then()

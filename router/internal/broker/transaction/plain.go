@@ -182,7 +182,8 @@ func (p *Plain) Transfer(r *links.Receiver, t *frames.Transfer, payload []byte) 
 // the delivery state for the sender.
 func (p *Plain) Hold(r *links.Receiver, state messaging.DeliveryState, message []byte) messaging.DeliveryState {
 	a := p.begin(r, &frames.Transfer{State: state})
-	if a.message.size = int64(len(message)); a.holding.reserve(a.message, a.message.size+frameCost) {
+	a.message.size = int64(len(message))
+	if a.holding.reserve(a.message, a.message.size+frameCost) {
 		a.message.frames = [][]byte{message}
 	}
 	return p.arrived(p.table.Find(a.id), r, a)
@@ -191,7 +192,8 @@ func (p *Plain) Hold(r *links.Receiver, state messaging.DeliveryState, message [
 func (p *Plain) begin(r *links.Receiver, t *frames.Transfer) *arrival {
 	a := &arrival{message: &message{format: t.MessageFormat}, done: p.Begun(t.State)}
 	if x := p.table.Of(t.State); x != nil {
-		if a.id = x.id; x.Active() {
+		a.id = x.id
+		if x.Active() {
 			a.holding = p.hold(x, r.Conn())
 			a.holding.reserve(a.message, messageCost)
 		}
@@ -201,7 +203,8 @@ func (p *Plain) begin(r *links.Receiver, t *frames.Transfer) *arrival {
 
 // arrived puts a complete message into its outbox, or refuses it, and returns the delivery state for the sender.
 func (p *Plain) arrived(x *Transaction, r *links.Receiver, a *arrival) messaging.DeliveryState {
-	if a.done(); x.Active() && a.holding.open() {
+	a.done()
+	if x.Active() && a.holding.open() {
 		envelope, refusal := a.message.envelope()
 		if refusal == nil {
 			a.message.expires = envelope.expires

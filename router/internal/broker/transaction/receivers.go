@@ -56,7 +56,8 @@ func (h *holding) missingReceiver() (reason string, provisional bool) {
 	for to, r := range h.required {
 		has, mayCome := r.Present()
 		if !has && (reason == "" || !mayCome) {
-			reason, provisional = fmt.Sprintf("%.256q has no receiver", to.address), mayCome
+			reason = fmt.Sprintf("%.256q has no receiver", to.address)
+			provisional = mayCome
 		}
 	}
 	return reason, provisional

@@ -57,7 +57,8 @@ func (x *Transaction) step(e event) (was state) {
 	x.link.Session().Conn().InternalError("event %q is forbidden for a transaction that is %s", e, was)
 	if was < completing {
 		brokerMayCommit := was == deciding && e != rolledBack && !x.id.Local()
-		x.state, x.inDoubt = over, x.inDoubt || brokerMayCommit
+		x.state = over
+		x.inDoubt = x.inDoubt || brokerMayCommit
 		delete(x.table.open, x.id)
 		x.undo()
 	}

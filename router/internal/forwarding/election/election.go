@@ -45,7 +45,7 @@ func Leads(v View) bool {
 	case !v.Settled:
 		return false
 	case v.Edge:
-		return v.Role == links.RoleActive || v.Role == links.RoleNone && v.RoleFor >= isolation
+		return v.Role == links.RoleActive || (v.Role == links.RoleNone && v.RoleFor >= isolation)
 	}
 	return !v.Elsewhere && !v.Outranked
 }

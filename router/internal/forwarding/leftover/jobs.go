@@ -90,7 +90,8 @@ func (c *jobCharges) count(l jobLink) (done bool) {
 		if excess {
 			s.excess += bytes
 		}
-		s.largest, part = max(s.largest, part), s.bytes
+		s.largest = max(s.largest, part)
+		part = s.bytes
 	}
 	return false
 }

@@ -63,7 +63,8 @@ const (
 
 // within returns the user's account for a scope, or the tenant's.
 func (a Account) within(s scope, target string) Account {
-	a.key.scope, a.key.target = s, target
+	a.key.scope = s
+	a.key.target = target
 	if s == tenantQueues || s == tenantJobs {
 		a.key.user = ""
 	}
@@ -99,7 +100,7 @@ func (a Account) SetBacklog(b Backlog, share float64, by *transport.Conn) (over 
 			u.backlogs[b] = share
 			a.ledger.scheduleSweep()
 		}
-		u.over = u.shares >= 1 || u.over && u.shares > 0.5
+		u.over = u.shares >= 1 || (u.over && u.shares > 0.5)
 		over = u.over
 	})
 	return over

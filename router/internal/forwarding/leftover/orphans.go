@@ -33,7 +33,8 @@ func (a Account) Disown(o Orphan) {
 func (l *Ledger) Close() {
 	l.mu.Lock()
 	orphans := l.orphans
-	l.orphans, l.closed = nil, true
+	l.orphans = nil
+	l.closed = true
 	if l.sweep != nil {
 		l.sweep.Stop()
 	}

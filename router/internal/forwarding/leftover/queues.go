@@ -59,7 +59,8 @@ func (a Account) hasBacklogs(n int) (has bool) {
 	a.with(func(u *user) {
 		has = len(u.backlogs) >= n
 		if now := clock.Now(); has && now >= u.goodUntil {
-			stale, u.goodUntil = true, now+int64(len(u.backlogs))*int64(recountPause)
+			stale = true
+			u.goodUntil = now + int64(len(u.backlogs))*int64(recountPause)
 		}
 	})
 	if stale {

@@ -35,7 +35,7 @@ func (*Routed) Recount() {}
 // Blocked reports whether a new link has to wait for its first credit. It waits if its target's account is full, or if its
 // sender's account is full and memory is scarce.
 func (r *Routed) Blocked() bool {
-	return r.target.over() || r.sender.over() && Exhausted(r.sender, r.memory)
+	return r.target.over() || (r.sender.over() && Exhausted(r.sender, r.memory))
 }
 
 func (a Account) over() (over bool) {

@@ -44,7 +44,8 @@ func (s *Sender) Gate(r *links.Receiver, user Account, gate links.Gate, backlog 
 		gate = links.GateLimited
 	}
 	s.retry.Stop()
-	s.admitted, s.backoff = gate == links.GateOpen, 0
+	s.admitted = gate == links.GateOpen
+	s.backoff = 0
 	return gate
 }
 
@@ -64,7 +65,7 @@ func (s *Sender) Rejects(r *links.Receiver, user Account) bool {
 // Leave charges the user with the jobs of the link, which has ended.
 func (s *Sender) Leave(r *links.Receiver, user Account, queue Queue) {
 	s.retry.Stop()
-	if !user.ownsJobs(r) || r.Undelivered() == 0 && r.Jobs() == 0 {
+	if !user.ownsJobs(r) || (r.Undelivered() == 0 && r.Jobs() == 0) {
 		return
 	}
 	l := user.ledger

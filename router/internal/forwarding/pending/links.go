@@ -26,7 +26,7 @@ func ReasonOf(conn *transport.Conn, l transport.Link) (reason links.WaitReason) 
 		return ""
 	}
 	for other, n := range state.messages {
-		if most := state.messages[reason]; n > most || n == most && other < reason {
+		if most := state.messages[reason]; n > most || (n == most && other < reason) {
 			reason = other
 		}
 	}

@@ -90,7 +90,8 @@ func (q *Queue) resume(forward func(route any, batch []*links.Delivery)) {
 		slices.SortStableFunc(all, func(a, b entry) int { return links.CompareArrival(a.d, b.d) })
 	}
 	for len(all) > 0 {
-		from, route := all[0].d.From(), all[0].route
+		from := all[0].d.From()
+		route := all[0].route
 		var batch []*links.Delivery
 		messages := 0
 		for len(all) > 0 && all[0].d.From() == from && all[0].route == route {
@@ -111,7 +112,8 @@ func ResumeOne[T comparable](q *Queue, forward func(route T, d *links.Delivery))
 
 func (q *Queue) resumeOne(forward func(route any, d *links.Delivery)) {
 	e := *q.entries.Peek()
-	from, d := e.d.From(), e.d
+	from := e.d.From()
+	d := e.d
 	defer release(from, q.Reason, 1)
 	if d.Len() > 1 {
 		d = e.d.Next(from.Conn())
@@ -170,7 +172,8 @@ func (q *Queue) expire() {
 
 func (q *Queue) dropIf(matches func(*links.Delivery) bool, outcome func(*links.Delivery) messaging.DeliveryState) {
 	for _, e := range q.remove(matches) {
-		from, messages := e.d.From(), e.d.Left()
+		from := e.d.From()
+		messages := e.d.Left()
 		q.Drops.Drop(e.d, outcome(e.d))
 		release(from, q.Reason, messages)
 	}

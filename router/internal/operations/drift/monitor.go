@@ -106,7 +106,8 @@ func (m *Monitor) Differences() map[Difference][]string {
 // Run sends and compares rules until ctx is done.
 func (m *Monitor) Run(ctx context.Context) {
 	m.refreshSections()
-	wake, due := m.wake, (<-chan time.Time)(nil)
+	wake := m.wake
+	due := (<-chan time.Time)(nil)
 	for {
 		select {
 		case <-ctx.Done():
@@ -135,13 +136,15 @@ func (m *Monitor) reconcile(ctx context.Context) {
 		}
 		local := comparers[p.format].local
 		m.mu.Lock()
-		remote, sent, settled := p.remote, p.sent, p.settled
+		remote := p.remote
+		sent := p.sent
+		settled := p.settled
 		p.settled = false
 		m.mu.Unlock()
 		if settled {
 			p.do(p.endTransfer)
 		}
-		if sent.digest != local.digest || sent.text == "" && remote.digest != local.digest {
+		if sent.digest != local.digest || (sent.text == "" && remote.digest != local.digest) {
 			p.do(func(c *transport.Conn) { p.send(c, local) })
 		}
 		pair := [2]uint64{local.digest, remote.digest}
@@ -153,7 +156,8 @@ func (m *Monitor) reconcile(ctx context.Context) {
 			found[d] = cmp.Or(p.differences[d], time.Now())
 		}
 		m.mu.Lock()
-		p.compared, p.differences = pair, found
+		p.compared = pair
+		p.differences = found
 		m.mu.Unlock()
 	}
 }

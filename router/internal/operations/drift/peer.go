@@ -81,7 +81,8 @@ func (p *Peer) Opened(c *transport.Conn, open *frames.Open) {
 		v, _ = properties.Get(rulesProperty)
 	}
 	if digest, ok := v.(uint64); ok {
-		p.id, p.do = open.ContainerID, c.Do
+		p.id = open.ContainerID
+		p.do = c.Do
 		p.monitor.change(func() { p.sent.digest, p.remote.digest, p.monitor.peers[p] = p.offered[p.format], digest, true })
 	}
 }

@@ -61,7 +61,8 @@ func decodeSections(text string, local sectionSet) sectionSet {
 	if open, _ := d.Token(); open != json.Delim('[') {
 		return nil
 	}
-	set, extra := sectionSet{}, 0
+	set := sectionSet{}
+	extra := 0
 	for d.More() {
 		var s struct {
 			Section
@@ -125,7 +126,8 @@ const PolicyEnabled = "enableVhostPolicy"
 // standsAlone reports whether a section is worth comparing. It is not if its difference would only follow from another
 // difference.
 func standsAlone(key Key, local, remote sectionSet) bool {
-	policy, vhost := Key{Kind: Policy}, Key{Kind: Vhost, Name: key.Name}
+	policy := Key{Kind: Policy}
+	vhost := Key{Kind: Vhost, Name: key.Name}
 	switch {
 	case key.Kind == LinkRoute:
 		return true
@@ -136,7 +138,7 @@ func standsAlone(key Key, local, remote sectionSet) bool {
 	case local[policy].Attributes[PolicyEnabled] != remote[policy].Attributes[PolicyEnabled]:
 		return false
 	}
-	return key == vhost || local[vhost].Kind != "" && remote[vhost].Kind != ""
+	return key == vhost || (local[vhost].Kind != "" && remote[vhost].Kind != "")
 }
 
 // compareAttributes returns at most one difference. It has values only if it is about one attribute.

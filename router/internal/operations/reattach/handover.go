@@ -63,7 +63,8 @@ func (m *Manager) handOver(list []*handover, now time.Time) {
 			h.successors = append(h.successors, s)
 		}
 		h.deadline = now.Add(handoverTimeout)
-		m.handovers, old = append(m.handovers, h), append(old, h.old...)
+		m.handovers = append(m.handovers, h)
+		old = append(old, h.old...)
 	}
 	changes.Replace(old)
 	for _, h := range m.handovers {
@@ -130,12 +131,13 @@ func (m *Manager) lacks(s successor) bool {
 	if a == nil {
 		return s.autoLinks > 0 || s.remote
 	}
-	return autoLinks(a) < s.autoLinks || s.remote && len(a.Far()) == 0
+	return autoLinks(a) < s.autoLinks || (s.remote && len(a.Far()) == 0)
 }
 
 func (m *Manager) finish(h *handover) {
 	for _, name := range h.names {
-		if m.handingOver[name]--; m.handingOver[name] == 0 {
+		m.handingOver[name]--
+		if m.handingOver[name] == 0 {
 			delete(m.handingOver, name)
 			m.table.Changes().Resume(name)
 		}

@@ -114,7 +114,8 @@ func (m *Manager) Run(ctx context.Context) {
 		}
 		began := time.Now()
 		m.applyRules()
-		if poll = nil; m.check() {
+		poll = nil
+		if m.check() {
 			poll = time.After(pollInterval)
 		}
 		time.Sleep(time.Since(began)) // a flood of changes gets half a core at most
@@ -180,7 +181,7 @@ func (m *Manager) check() bool {
 		list := m.addresses(name, c)
 		seen := observe(list, m.traffic[name], now)
 		traffic[name] = seen
-		if m.handingOver[name] > 0 || !seen.idle(now) || c.disputed && onlyForwarded(list) {
+		if m.handingOver[name] > 0 || !seen.idle(now) || (c.disputed && onlyForwarded(list)) {
 			continue
 		}
 		h := &handover{names: append([]string{name}, m.router.ExchangesFeeding([]string{name})...), old: list}
@@ -265,7 +266,8 @@ func (m *Manager) Pending() (names []string, err error) {
 // Stop pauses addresses, and returns for each how many messages and senders have yet to finish.
 func (m *Manager) Stop(names []string) (left []int64, err error) {
 	err = m.do(func() error {
-		pending, now := m.pending(), time.Now()
+		pending := m.pending()
+		now := time.Now()
 		for _, name := range names {
 			if m.handingOver[name] > 0 {
 				left = append(left, 1)

@@ -95,7 +95,8 @@ func (p *pause) step(l *links.Receiver, now time.Time) (finished bool) {
 	overdue := now.Sub(s.since) >= grace+graceRoundTrips*time.Duration(e.Conn().RTT())
 	switch s.state {
 	case draining:
-		if l.Stop(); l.Stopped() || overdue {
+		l.Stop()
+		if l.Stopped() || overdue {
 			e.IgnoreUnsettled()
 			*s = sender{settling, now}
 		}

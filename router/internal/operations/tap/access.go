@@ -77,7 +77,8 @@ func (t *tap) checkOrigin(source *messaging.Source) *amqp.Error {
 // authorizePeer checks that the client or edge router at the other end of the tap's link may tap source. It is called under
 // the lock of the connection.
 func (ts *Taps) authorizePeer(p *Peer, source string) (Caller, *amqp.Error) {
-	c, refusal := p.describe(), permit(p.Principal(), source, ts.HasPolicy())
+	c := p.describe()
+	refusal := permit(p.Principal(), source, ts.HasPolicy())
 	if refusal != nil && p.Kind != Client {
 		return c, denied("the edge router's own login needs the permission too: %s", refusal.Description)
 	}

@@ -62,7 +62,8 @@ func (bs *branches) grow(now int64) {
 		return
 	}
 	for key, value := range t.neighbours.Range {
-		p, conn := key.(*Peer), value.(*transport.Conn)
+		p := key.(*Peer)
+		conn := value.(*transport.Conn)
 		if bs.all[p] == nil {
 			bs.all[p] = &branch{conn: conn, edge: p.Kind == Edge}
 		}
@@ -80,7 +81,10 @@ func (bs *branches) grow(now int64) {
 // attach asks the neighbour for the tap, or records why it cannot be asked. It is called under the lock of the neighbour's
 // connection.
 func (b *branch) attach(p *Peer, q request, now int64) {
-	b.id, b.tenant, b.asked, b.retryAt = p.Container, string(p.Tenant), now, math.MaxInt64
+	b.id = p.Container
+	b.tenant = string(p.Tenant)
+	b.asked = now
+	b.retryAt = math.MaxInt64
 	var inside bool
 	switch q.Address, inside = inTenant(q.Address, b.tenant); {
 	case slices.Contains(q.Path, b.id):
@@ -158,7 +162,8 @@ func (bs *branches) receive(now int64) []record {
 
 // read handles one record of a branch. A message or report that the batch has no room for is not decoded.
 func (bs *branches) read(b *branch, text string, in *batch) {
-	t, full := bs.tap, in.bytes <= 0
+	t := bs.tap
+	full := in.bytes <= 0
 	if (full || in.messages <= 0) && strings.HasPrefix(text, messagePrefix) {
 		t.skipped.Add(1)
 		return
@@ -182,7 +187,8 @@ func (bs *branches) read(b *branch, text string, in *batch) {
 	case full:
 		return
 	case m != nil && t.matches(m.Address) && tappable(address.Parse(m.Address, address.Identity{})):
-		in.records, in.messages = append(in.records, record{Message: m, size: r.size}), in.messages-1
+		in.records = append(in.records, record{Message: m, size: r.size})
+		in.messages = in.messages - 1
 	case r.Report != nil:
 		in.records = append(in.records, record{Report: r.Report, size: r.size})
 	default:
@@ -208,7 +214,8 @@ func (b *branch) note(s status) {
 		b.statuses = map[string]status{}
 	}
 	s.Reason = strings.Clone(s.Reason[:min(len(s.Reason), 2*maxName)])
-	if b.statuses[s.Router] = s; rank[s.State] == 0 {
+	b.statuses[s.Router] = s
+	if rank[s.State] == 0 {
 		delete(b.statuses, s.Router)
 	}
 }
@@ -217,7 +224,8 @@ func (b *branch) note(s status) {
 func (b *branch) ended(why *transport.CloseCause, now int64) {
 	supported := b.link.supported.Load()
 	b.detach()
-	b.statuses, b.retryAt = nil, now+int64(retryDuplicate)
+	b.statuses = nil
+	b.retryAt = now + int64(retryDuplicate)
 	switch err := why.Err; {
 	case err == nil || !why.Remote || err.Condition == errDuplicate.Condition || err.Condition == amqp.CondConnectionForced:
 	case !supported:
@@ -238,7 +246,8 @@ func (b *branch) detach() {
 // statuses returns the statuses of all routers behind this one. The first interior router on the path adds the routers that
 // no branch has reached.
 func (bs *branches) statuses(now int64) map[string]status {
-	t, all := bs.tap, map[string]status{}
+	t := bs.tap
+	all := map[string]status{}
 	add := func(s status) {
 		if rank[s.State] > rank[all[s.Router].State] && !slices.Contains(t.Path, s.Router) {
 			all[s.Router] = s

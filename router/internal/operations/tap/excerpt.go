@@ -42,14 +42,17 @@ func headSize(b []byte) int {
 // true.
 func excerpt(head []byte, whole bool) (out []byte, truncated, undecoded bool) {
 	at, found := bodyStart(head)
-	headers, body := head[:at:at], head[at:]
+	headers := head[:at:at]
+	body := head[at:]
 	if whole && len(body) <= maxBody {
 		if _, err := messaging.DecodeMessage(head); err == nil {
 			return head, false, false
 		}
 	}
 	if _, err := messaging.DecodeMessage(appendData(headers, nil)); err != nil {
-		headers, body, found = nil, head, false
+		headers = nil
+		body = head
+		found = false
 	}
 	if found {
 		d := encoding.NewDecoder(body)

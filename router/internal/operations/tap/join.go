@@ -30,10 +30,15 @@ type joined struct {
 }
 
 func (j *joiner) add(r record, now int64) {
-	t, m, p := j.tap, r.Message, r.Report
-	cost, timeout := int64(overhead), reportTimeout+t.wait()
+	t := j.tap
+	m := r.Message
+	p := r.Report
+	cost := int64(overhead)
+	timeout := reportTimeout + t.wait()
 	if m != nil {
-		p, cost, timeout = &m.report, cost+int64(len(m.Excerpt)+len(m.Address)+len(m.Error)), reportTimeout
+		p = &m.report
+		cost = cost + int64(len(m.Excerpt)+len(m.Address)+len(m.Error))
+		timeout = reportTimeout
 	}
 	cost += int64(len(p.Receivers)+len(p.Next)) * maxName
 	cost = max(cost, r.size) // the names of another router may have any length
@@ -41,7 +46,7 @@ func (j *joiner) add(r record, now int64) {
 	// A report that arrives before its message may belong to a skipped message, so such reports get only half of the
 	// budget.
 	crowded := m == nil && e == nil && t.held > maxHeld/2
-	if crowded || m != nil && e != nil && e.message != nil || !t.hold(cost) {
+	if crowded || (m != nil && e != nil && e.message != nil) || !t.hold(cost) {
 		t.skip(m)
 		return
 	}
@@ -50,7 +55,8 @@ func (j *joiner) add(r record, now int64) {
 		j.byID[p.ID] = e
 	}
 	if m != nil {
-		e.message, e.deadline = m, now+int64(timeout)
+		e.message = m
+		e.deadline = now + int64(timeout)
 		j.messages = append(j.messages, e)
 	} else {
 		e.due[p.Router]--
@@ -58,7 +64,9 @@ func (j *joiner) add(r record, now int64) {
 	for _, id := range p.Next {
 		e.due[id]++
 	}
-	e.receivers, e.copies, e.cost = append(e.receivers, p.Receivers...), e.copies+p.Copies, e.cost+cost
+	e.receivers = append(e.receivers, p.Receivers...)
+	e.copies = e.copies + p.Copies
+	e.cost = e.cost + cost
 }
 
 // silent returns the routers that have got the message and not reported.

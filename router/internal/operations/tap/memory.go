@@ -21,5 +21,5 @@ func (m *memory) charge(bytes int64) {
 
 // tight reports whether the tap should take no more.
 func (m *memory) tight() bool {
-	return m.holder.Tight() || m.holder.Router() && m.charged > m.holder.Room()/2
+	return m.holder.Tight() || (m.holder.Router() && m.charged > m.holder.Room()/2)
 }

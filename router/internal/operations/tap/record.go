@@ -117,7 +117,8 @@ func (r *record) confine(edge, tenant string) {
 		}
 	}
 	if m := r.Message; m != nil {
-		m.Address, m.Sender.Router = tenant+m.Address, edge
+		m.Address = tenant + m.Address
+		m.Sender.Router = edge
 	}
 	for i := range r.Routers {
 		r.Routers[i].Router = edge

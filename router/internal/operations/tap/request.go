@@ -65,11 +65,14 @@ func parseRequest(properties []byte, from Kind, container string) (q request, _ 
 	}
 	switch {
 	case from == Client:
-		q.Nonce, q.Path, q.Callers = rand.Text(), nil, nil
+		q.Nonce = rand.Text()
+		q.Path = nil
+		q.Callers = nil
 	case len(q.Path) == 0 || len(q.Callers) == 0:
 		return request{Address: q.Address}, invalid("the request of a router must name its path and its client")
 	case from == Edge:
-		q.Path, q.Callers = []string{container}, q.Callers[:1]
+		q.Path = []string{container}
+		q.Callers = q.Callers[:1]
 	}
 	q.Rate, q.WaitMS = cmp.Or(q.Rate, defaultRate), cmp.Or(q.WaitMS, defaultWait.Milliseconds())
 	switch {
@@ -91,7 +94,8 @@ func (q *request) checkAddress() *amqp.Error {
 	case name.Text == "" || address.Trim(name.Text) != name.Text:
 		return invalid("%q is empty or ambiguous; give an address or a pattern, such as orders or sensors/#", q.Address)
 	}
-	if q.Address = name.Text; subscription.IsPattern(q.Address) {
+	q.Address = name.Text
+	if subscription.IsPattern(q.Address) {
 		return (&subscription.Spec{Address: q.Address}).Validate()
 	}
 	return nil

@@ -66,7 +66,8 @@ type tap struct {
 func (t *tap) open(a *frames.Attach) (refusal *amqp.Error) {
 	p := t.peer
 	t.request, refusal = parseRequest(a.Properties, p.Kind, p.Container)
-	if t.remote = t.Callers; p.Kind != Interior {
+	t.remote = t.Callers
+	if p.Kind != Interior {
 		t.Callers = append(slices.Clip(t.Callers), p.describe())
 	}
 	if refusal != nil {
@@ -75,7 +76,8 @@ func (t *tap) open(a *frames.Attach) (refusal *amqp.Error) {
 	if slices.Contains(t.Path, t.Identity.ID) {
 		return errDuplicate
 	}
-	if t.Path = append(t.Path, t.Identity.ID); p.Kind != Interior {
+	t.Path = append(t.Path, t.Identity.ID)
+	if p.Kind != Interior {
 		_, refusal = t.authorizePeer(p, t.Address)
 	}
 	if refusal = cmp.Or(refusal, t.checkOrigin(a.Source)); refusal != nil {
@@ -85,7 +87,8 @@ func (t *tap) open(a *frames.Attach) (refusal *amqp.Error) {
 		t.joiner = &joiner{tap: t, byID: map[uint64]*joined{}}
 	}
 	t.id, t.matches = t.request.id(), t.matcher()
-	t.observed, t.told = make(chan *observed, 2*max(t.Rate, defaultRate)), map[string]status{}
+	t.observed = make(chan *observed, 2*max(t.Rate, defaultRate))
+	t.told = map[string]status{}
 	t.branches = branches{tap: t, all: map[*Peer]*branch{}, began: clock.Now()}
 	t.tokens.Store(int64(t.Rate))
 	t.allowance = float64(2 * t.Rate)
@@ -116,13 +119,15 @@ func (t *tap) run(ctx context.Context) {
 // arrived after the permission was withdrawn.
 func (t *tap) step(review bool) *amqp.Error {
 	now := clock.Now()
-	own, relayed := t.collect(now), t.branches.receive(now)
+	own := t.collect(now)
+	relayed := t.branches.receive(now)
 	if refusal := t.authorize(); refusal != nil {
 		return refusal
 	}
 	if review {
 		routed := t.own.State == tapped && t.LinkRouted(t.Address, subscription.IsPattern(t.Address))
-		t.own.LinkRoutes, t.changed = routed, true
+		t.own.LinkRoutes = routed
+		t.changed = true
 		t.branches.grow(now)
 	}
 	t.sendStatuses(now)
@@ -169,7 +174,8 @@ func (t *tap) authorize() (refusal *amqp.Error) {
 	default:
 		t.logRefusal(refusal)
 	}
-	t.own, t.changed = s, true
+	t.own = s
+	t.changed = true
 	t.shows.Store(refusal == nil)
 	return nil
 }
@@ -188,7 +194,8 @@ func (t *tap) collect(now int64) (ready []record) {
 			return true
 		}
 		if cost := overhead + int64(cap(seen.Head)); o.cost == 0 {
-			if o.cost = cost; !t.hold(cost) {
+			o.cost = cost
+			if !t.hold(cost) {
 				o.Discard()
 				t.skip(o.message)
 				return true
@@ -295,7 +302,8 @@ func (t *tap) sendStatuses(now int64) {
 			return
 		}
 		for _, s := range part {
-			if t.told[s.Router] = s; s.State == lost {
+			t.told[s.Router] = s
+			if s.State == lost {
 				delete(t.told, s.Router)
 			}
 		}

@@ -103,7 +103,8 @@ func (p *Peer) Attach(e *transport.Endpoint, a *frames.Attach) {
 		QueueBytes: maxQueued, ControlEvents: links.ControlEvents{Ended: func(transport.CloseCause) { close(t.detached) }},
 	})
 	reply := qd.Reply(a)
-	reply.SenderSettleMode, reply.OfferedCapabilities = a.SenderSettleMode, []amqp.Symbol{Capability}
+	reply.SenderSettleMode = a.SenderSettleMode
+	reply.OfferedCapabilities = []amqp.Symbol{Capability}
 	refusal := t.open(a)
 	p.accepting = true
 	e.Accept(t.out, reply)
@@ -145,7 +146,8 @@ func (ts *Taps) remove(t *tap) {
 }
 
 func (ts *Taps) publish(list active) {
-	if ts.list = list; len(list) == 0 {
+	ts.list = list
+	if len(list) == 0 {
 		ts.Switch.Store(nil)
 	} else {
 		ts.Switch.Store(new(links.Tapper(list)))

@@ -138,7 +138,10 @@ func (it *item) precedes(other *item) bool {
 func (q *fairQueue) advance(queue []item) {
 	if queue[0].c.d.Priority <= queue[len(queue)-1].c.d.Priority {
 		q.passed = 0
-	} else if q.passed++; q.passed > maxPassed {
+	} else {
+		q.passed++
+	}
+	if q.passed > maxPassed {
 		q.passed = 0
 		promoteOldest(queue)
 	}

@@ -149,9 +149,12 @@ func (m *Member) keepListenerRenewed(ctx context.Context) {
 			if err := m.renewListener(ctx, site); err == nil {
 				failures = 0
 				m.listenerFailure.Store(nil)
-			} else if failures++; failures >= 4 && failures&(failures-1) == 0 && ctx.Err() == nil { // the first attempts may precede the connectors
-				m.opts.Log.Warn().Err(err).Msg("cannot get the certificate of the listener for clients; retrying")
-				m.listenerFailure.Store(new(err.Error()))
+			} else {
+				failures++
+				if failures >= 4 && failures&(failures-1) == 0 && ctx.Err() == nil { // the first attempts may precede the connectors
+					m.opts.Log.Warn().Err(err).Msg("cannot get the certificate of the listener for clients; retrying")
+					m.listenerFailure.Store(new(err.Error()))
+				}
 			}
 			pause = min(minPause<<min(failures, 16), clockCheck)
 		}

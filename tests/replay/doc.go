@@ -19,4 +19,21 @@
 // and runs the tests without it, unless SEED_REQUIRED is set.
 //
 // Seeded tests run on one core, and never yield between atomic operations. Real sockets do not replay.
+//
+// # Adding a Go release
+//
+// The overlay refuses a release that goReleases does not list, even if every edit matches. It also refuses to apply in part:
+// each file that an edit names must match, and no code may hash the key of a map without seededHash.
+//
+//  1. Install the release, and put its bin directory first on PATH. The go command takes no overlay for the module cache, so
+//     copy a downloaded toolchain elsewhere: cp -rL "$(GOTOOLCHAIN=go1.N.P go env GOROOT)" DIRECTORY.
+//  2. Add the release to goReleases, and set SEED_REQUIRED=1. Run "go run ./tests/replay ./tests/replay", and repair the edit
+//     that it reports, until the tests pass. They check that maps survive growth and that a seed repeats its schedule.
+//  3. Compare the packages runtime, internal/runtime/maps, sync and testing/synctest with the previous release. Look for new
+//     calls of rand and cheaprand, new ways to queue a goroutine, and new wait reasons that seededStatus must count as blocking.
+//  4. Run "go run ./tests/replay ./tests/guarantees -run '^TestMixed$' -mixed.seeds=8 -mixed.twice=8". It runs each seed twice
+//     and compares the traces, which finds a random choice that the edits have missed.
+//  5. Run .ci/run with the new release and with the previous one. If golangci-lint or apidiff cannot read the new release's
+//     code, raise its version in .ci/deps or tests/compat/apidiff/go.mod to one that both releases can build.
+//  6. Name the release in deploy/guide/contributing.md. Remove a release and its edits once go.mod no longer allows it.
 package main

@@ -16,6 +16,8 @@ type overlay struct {
 	err   error             // of the first edit that failed
 }
 
+func (o *overlay) fail(err error) { o.err = cmp.Or(o.err, err) }
+
 // write stores the files in dir, and returns the argument for -overlay.
 func (o *overlay) write(dir string) (index string, err error) {
 	if o.err != nil {
@@ -42,23 +44,50 @@ type tree struct {
 	root string
 }
 
-// edit replaces every match of a pattern in the files that match a glob, except test files. It records an error if there is
-// no match.
-func (t tree) edit(glob, pattern, with string) {
-	re, found := regexp.MustCompile("(?m)"+pattern), false
+// sources returns the current text of the files that match a glob, except test files, by path. It records an error if there
+// is no such file.
+func (t tree) sources(glob string) map[string]string {
+	texts := map[string]string{}
 	paths, _ := filepath.Glob(filepath.Join(t.root, glob))
 	for _, path := range paths {
+		if strings.HasSuffix(path, "_test.go") {
+			continue
+		}
 		text, edited := t.files[path]
 		if !edited {
 			b, err := os.ReadFile(path)
-			text, t.err = string(b), cmp.Or(t.err, err)
+			t.fail(err)
+			text = string(b)
 		}
-		if !strings.HasSuffix(path, "_test.go") && re.MatchString(text) {
-			t.files[path], found = re.ReplaceAllString(text, with), true
-		}
+		texts[path] = text
 	}
-	if !found {
-		t.err = cmp.Or(t.err, fmt.Errorf("%s does not contain %q", glob, pattern))
+	if len(texts) == 0 {
+		t.fail(fmt.Errorf("%s does not contain %s", t.root, glob))
+	}
+	return texts
+}
+
+// edit replaces every match of a pattern in the files that match a glob. It records an error unless each file has a match.
+func (t tree) edit(glob, pattern, with string) {
+	re := regexp.MustCompile("(?m)" + pattern)
+	for path, text := range t.sources(glob) {
+		if !re.MatchString(text) {
+			t.fail(fmt.Errorf("%s does not contain %q", path, pattern))
+		}
+		t.files[path] = re.ReplaceAllString(text, with)
+	}
+}
+
+// require records an error if a line of code matches a pattern but lacks the text that an edit should have put there.
+func (t tree) require(glob, pattern, edited string) {
+	re := regexp.MustCompile(pattern)
+	for path, text := range t.sources(glob) {
+		for i, line := range strings.Split(text, "\n") {
+			code, _, _ := strings.Cut(line, "//")
+			if re.MatchString(code) && !strings.Contains(code, edited) {
+				t.fail(fmt.Errorf("%s:%d: no edit has put %q into this line", path, i+1, edited))
+			}
+		}
 	}
 }
 

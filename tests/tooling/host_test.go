@@ -66,7 +66,7 @@ func fakeHost(t *testing.T, plan string) *workspace {
 		"apt-get":    `if [ "$1" = --simulate ]; then echo "$PLAN"; else echo "ran apt-get $*"; fi`,
 		"dpkg-query": `case "$*" in *libsasl2-modules) echo installed ;; esac`,
 		"dpkg-deb":   "",
-		"go":         "",
+		"go":         `case $1 in env) echo "$RELEASE" ;; install) echo "built a linter with $RELEASE"; mkdir -p "$GOBIN" ;; esac`,
 		"micromamba": `echo "ran micromamba"; while [ "$1" != --prefix ]; do shift; done; mkdir -p "$2"`,
 		"mvn":        "",
 		"npm":        "mkdir node_modules",
@@ -77,7 +77,7 @@ func fakeHost(t *testing.T, plan string) *workspace {
 	for name := range strings.FieldsSeq("awk bash cmp cp dirname env grep id ln mkdir rm touch") {
 		must(t, os.Symlink(harness.Tool(t, name), w.path("path/"+name)))
 	}
-	w.env = []string{"PATH=" + w.path("path"), "PLAN=" + plan}
+	w.env = []string{"PATH=" + w.path("path"), "PLAN=" + plan, "RELEASE=go1.26.1"}
 	return w
 }
 
@@ -99,6 +99,19 @@ func TestDepsForCILeavesOutReleaseTools(t *testing.T) {
 	wantOutput(t, out, "rabbitmq-server=4.2", "rhea", "python3-qpid-proton", "tests/java/pom.xml", "gcc")
 	if found := regexp.MustCompile(`chromium|helm|prometheus|rabbitmq3`).FindString(out); found != "" {
 		t.Errorf("CI installs %s:\n%s", found, out)
+	}
+}
+
+func TestDepsBuildsALinterForEachGo(t *testing.T) {
+	w := fakeHost(t, "")
+	for i, step := range []struct {
+		release string
+		builds  bool
+	}{{"go1.26.1", true}, {"go1.26.1", false}, {"go1.27.1", true}, {"go1.26.1", false}} {
+		out := w.run("env", "RELEASE="+step.release, "bash", ".ci/deps", "lint")
+		if strings.Contains(out, "built a linter with "+step.release) != step.builds {
+			t.Errorf("run %d with %s: want a build: %v\n%s", i+1, step.release, step.builds, out)
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package tooling
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -12,7 +13,7 @@ import (
 // Faults in exempt files pass, and the same faults in new files fail, in a tree
 // without git history.
 func TestLintChecksOnlyNewFiles(t *testing.T) {
-	for _, path := range []string{".tools/golangci-lint", ".tools/shellcheck", ".ci/js/node_modules/eslint"} {
+	for _, path := range []string{".tools/golangci-lint/" + runtime.Version() + "/golangci-lint", ".tools/shellcheck", ".ci/js/node_modules/eslint"} {
 		if _, err := os.Stat(filepath.Join(harness.Root(), path)); err != nil {
 			harness.Missing(t, filepath.Base(path))
 		}

@@ -493,11 +493,11 @@ await findProblems(page);
 for (const p of page.problems) console.log(JSON.stringify({ ...p, router: p.router.id }));
 `
 
-// listedInConsole runs the console's own code on the reports. It skips the rest of the test if Node is not installed.
+// listedInConsole runs the console's own code on the reports. It ends the test if Node is not installed.
 func listedInConsole(t *testing.T, reports map[string]json.RawMessage) []listedProblem {
 	node, err := exec.LookPath("node")
 	if err != nil {
-		t.Skip("the console's part needs node")
+		slow.Missing(t, "node")
 	}
 	module, err1 := os.ReadFile("../../router/control/web/console/page/problems.js")
 	input, err2 := json.Marshal(reports)

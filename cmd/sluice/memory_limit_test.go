@@ -16,7 +16,7 @@ import (
 func TestMemoryLimitAllowsForTheExecutable(t *testing.T) {
 	path := os.Getenv("SLUICE_BIN")
 	if path == "" || runtime.GOOS != "linux" {
-		t.Skip(`needs the ELF file of "make build" in SLUICE_BIN`)
+		t.Skip(`needs the ELF file of "make build" in SLUICE_BIN; runs with "make test-plain"`)
 	}
 	f, err := elf.Open(path)
 	if err != nil {

@@ -18,7 +18,7 @@ func TestVersionIsTheSameHoweverBuilt(t *testing.T) {
 	needShell(t)
 	git, err := exec.LookPath("git")
 	if err != nil {
-		t.Skip(err)
+		slow.Missing(t, "git")
 	}
 	script, err := filepath.Abs("../../deploy/version.sh")
 	noError(t, err)

@@ -285,7 +285,7 @@ func TestPhoneKeyboardAndDark(t *testing.T) {
 // How long the page is kept busy at a time while there are 5,000 links.
 func TestManyLinks(t *testing.T) {
 	if os.Getenv("SLUICE_FULL") == "" {
-		t.Skip("it measures, and says nothing about right and wrong; SLUICE_FULL=1 runs it")
+		t.Skip(`only measures; runs with "make test-full"`)
 	}
 	r := harness.Start(t, harness.Listeners("authenticatePeer: no"))
 	for i := range 100 {

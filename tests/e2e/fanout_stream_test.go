@@ -471,7 +471,7 @@ func TestFanOut_NeighbourWithoutStreamLinks(t *testing.T) {
 // The same with the 2,000 stream links of the default limits.
 func TestFanOut_ThousandsOfBranches(t *testing.T) {
 	if os.Getenv("SLUICE_FULL") == "" {
-		t.Skip("needs SLUICE_FULL")
+		t.Skip(`runs with "make test-full"`)
 	}
 	synctest.Test(t, func(t *testing.T) {
 		o := topicOptions

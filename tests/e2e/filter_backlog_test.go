@@ -339,9 +339,7 @@ func TestFilterBacklog_LastResortBlamesTheFilters(t *testing.T) {
 
 // No single filter is worth skipping, but their sum keeps messages waiting for longer than the patience.
 func TestPublishBacklog_PatienceCountsTheSum(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the race detector makes steps very slow")
-	}
+	slow.Bulk(t) // the race detector makes steps very slow
 	synctest.Test(t, func(t *testing.T) {
 		const filters, count = 1000, 20_000 // which takes 2.4 s with all filters
 		o := bubble.Options{Addresses: []config.Address{{Prefix: "t", Distribution: config.Topic, MulticastPatience: 100 * time.Millisecond}}}

@@ -8,6 +8,7 @@ import (
 
 	peer "sluice/amqp/amqptest"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	rawclient "sluice/tests/raw"
 )
 
@@ -44,9 +45,7 @@ func TestTopic_SubscriptionsCountAsMemory(t *testing.T) {
 
 // Subscriptions at other routers count towards a budget, which joining an existing one does not need.
 func TestTopic_SubscriptionBytesAreLimited(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles 128 MiB of filters")
-	}
+	slow.Bulk(t) // compiles 128 MiB of filters
 	synctest.Test(t, func(t *testing.T) {
 		o := topicOptions
 		o.Limits.MaxLinks = 10_000

@@ -187,9 +187,7 @@ func TestTotalOrder_FillsLongLink(t *testing.T) {
 		ids     []string
 	}{{3 << 20, 3, []string{"A", "B"}}, {50 << 20, 9, []string{"A", "B"}}, {3 << 20, 3, []string{"A", "M", "B"}}} {
 		t.Run(fmt.Sprint(c.size>>20, " MiB/", c.ids), func(t *testing.T) {
-			if testing.Short() {
-				t.Skip("takes long")
-			}
+			slow.Bulk(t)
 			synctest.Test(t, func(t *testing.T) {
 				n := newLongNet(t, &bubble.Link{RTT: 300 * time.Millisecond / time.Duration(len(c.ids)-1), Bandwidth: bandwidth}, c.ids...)
 				var far *wholeCounter

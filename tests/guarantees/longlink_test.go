@@ -237,9 +237,7 @@ func TestLongLinkStoppedReceivers(t *testing.T) {
 // Senders fill the link in turn and go idle with grown windows. The formula holds when all resume
 // towards stopped receivers.
 func TestLongLinkIdleSenders(t *testing.T) {
-	if testing.Short() {
-		t.Skip("moves 40 MB per sender")
-	}
+	slow.Bulk(t) // moves 40 MB per sender
 	senders := int64(1)
 	if os.Getenv("SLUICE_FULL") != "" {
 		senders = 10 // more than the pool pays for

@@ -6,30 +6,28 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"sluice/tests/harness/slow"
 )
 
-// IsQuickRun reports whether the tests run under a plain "go test -short". The make targets that run processes and other
-// products with -short name the router's binary in SLUICE_BIN.
-func IsQuickRun() bool { return testing.Short() && os.Getenv("SLUICE_BIN") == "" }
+// IsQuickRun reports whether the run is limited to tests that need only Go. Package slow has the rule.
+func IsQuickRun() bool { return testing.Short() && !slow.ToolsRequired() }
 
 // SkipQuickRun leaves a test out of a quick run, because it needs more than Go or starts routers as processes.
 func SkipQuickRun(t testing.TB, needs string) {
 	t.Helper()
 	if IsQuickRun() {
-		t.Skipf("needs %s; runs without -short, or with SLUICE_BIN", needs)
+		t.Skipf(`needs %s; runs with "make %s", or with -short=false`, needs, MakeTarget(packageDir))
 	}
 }
 
-// Missing ends a test that needs something that is not installed. The test is skipped, or fails if CI is set. A quick run
-// needs only Go, and always skips it.
+// Missing ends a test that needs something that is not installed. It is slow.Missing, and adds to the summary of
+// "make test-all".
 func Missing(t testing.TB, what string) {
 	t.Helper()
 	SkipQuickRun(t, what)
 	Summarize(t, "missing: "+what)
-	if os.Getenv("CI") != "" {
-		t.Fatalf("%s is missing; see make test-deps", what)
-	}
-	t.Skipf("%s is missing; see make test-deps", what)
+	slow.Missing(t, what)
 }
 
 // Program returns the program of a Go module of its own, which is in a folder below Root. It is built once for a test process. Its

@@ -4,5 +4,5 @@
 // logins with SCRAM with the library of Cyrus SASL.
 //
 // "make test-deps" gets what is missing. Tests of a client that is not there
-// are skipped, except that with CI set they fail.
+// are skipped, except that they fail under "make test-external".
 package interop

@@ -28,7 +28,7 @@ func TestExactlyOnce(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.onlyFull && !full {
-				t.Skip("runs with SLUICE_FULL=1")
+				t.Skip(`runs with "make test-full"`)
 			}
 			broker := startBrokerProcess(t, cheap...)
 			d := c.path.connect(t, broker.port, linkRoutes(t, broker.port, c.path.connector)+waypoints(t, []string{waypoint}))

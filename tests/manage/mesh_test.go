@@ -10,6 +10,7 @@ import (
 
 	"sluice/tests/harness"
 	"sluice/tests/harness/rig"
+	"sluice/tests/harness/slow"
 	"sluice/tests/raw"
 )
 
@@ -160,9 +161,7 @@ func TestMesh_Edge(t *testing.T) {
 // and with whom it waits for, at each router, and in the log.
 func TestMesh_Stuck(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("a delivery is stuck after ten seconds")
-	}
+	slow.Bulk(t) // a delivery is stuck after ten seconds
 	m := harness.Prepare(t, harness.Pair())
 	for _, name := range m.Names() {
 		m.Start(name)

@@ -12,7 +12,7 @@ import (
 // it has plenty of memory.
 func TestSizing(t *testing.T) {
 	if !rig.Full {
-		t.Skip("measures only at full size")
+		t.Skip(`measures only at full size; runs with "make pressure"`)
 	}
 	receivers := func(at string) func(*mix, int) {
 		return func(m *mix, n int) {

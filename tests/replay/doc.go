@@ -14,6 +14,8 @@
 //	SEED_TRACE=1       prints a hash of each bubble's writes to in-memory connections (with -v)
 //	SEED_TRACE=writes  prints every write, so that diff shows where two runs diverge
 //
+// Unlike plain "go test", replay also runs the slow tests, unless it is given -short.
+//
 // The scheduler is an overlay of edited copies of the installed Go's sources, made in a temporary directory for each run.
 // It makes crypto/rand predictable, so nothing but tests may be built with it. Where it cannot be applied, replay says so
 // and runs the tests without it, unless SEED_REQUIRED is set.

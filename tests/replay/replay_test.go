@@ -31,7 +31,7 @@ func useUnknownGo(t *testing.T) (calls func() string) {
 		t.Skip(err)
 	}
 	wrapper := filepath.Join(t.TempDir(), "go")
-	if err := os.WriteFile(wrapper, []byte("#!/bin/sh\necho $1 >>\"$0.calls\"; echo {}\n"), 0o700); err != nil {
+	if err := os.WriteFile(wrapper, []byte("#!/bin/sh\necho $1 $4 >>\"$0.calls\"; echo {}\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("GO", wrapper)
@@ -47,15 +47,15 @@ func TestUsesTheGivenGoCommand(t *testing.T) {
 	if err := run([]string{"./missing"}); err != nil {
 		t.Fatal(err)
 	}
-	if calls() != "env\ntest\n" {
-		t.Errorf("the command was called for %q, want env and test", calls())
+	if calls() != "env GOOS\ntest -short=false\n" {
+		t.Errorf("the command was called for %q, want env, and test with -short=false", calls())
 	}
 }
 
 func TestRequiredSchedulerHasNoFallback(t *testing.T) {
 	calls := useUnknownGo(t)
 	t.Setenv("SEED_REQUIRED", "1")
-	if err := run([]string{"./missing"}); err == nil || calls() != "env\n" {
+	if err := run([]string{"./missing"}); err == nil || calls() != "env GOOS\n" {
 		t.Errorf("got %v after the calls %q, want an error and no test", err, calls())
 	}
 }

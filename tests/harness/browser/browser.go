@@ -29,7 +29,7 @@ type Page struct {
 	errors []string // of the page's scripts
 }
 
-// Open starts a browser that shows a page. Where there is none the test is skipped, unless CI wants all.
+// Open starts a browser that shows a page. Where there is none the test ends with harness.Missing.
 func Open(t testing.TB, url string) *Page {
 	t.Helper()
 	path := harness.Tool(t, "chromium")

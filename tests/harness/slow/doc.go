@@ -1,4 +1,13 @@
-// Package slow lets a test say that it takes too long for the quick runs, which are those with -short.
+// Package slow decides which tests a run includes.
+//
+// A run with -short is quick: it needs only Go, and leaves out the slow tests. In a test binary that links this package,
+// -short is the default, so that plain "go test ./..." works everywhere. A run turns the default off with -short=false, as
+// the Makefile and tests/replay do, by selecting tests with -run, -bench or -fuzz, or with SLUICE_FULL=1.
+//
+// The make targets that need more than Go set SLUICE_BIN. Tests that need a tool then run even with -short, and fail if the
+// tool is missing. Without SLUICE_BIN, a missing tool skips its tests.
+//
+// A test that takes too long for a quick run says so with one of these marks. "make test-race" sets SLUICE_SLOW=1.
 //
 //	             make test   race run of CI   make test-race
 //	Test         skipped     skipped          runs

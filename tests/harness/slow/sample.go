@@ -31,6 +31,6 @@ func Cell(t testing.TB) {
 	}
 	first := !m.begun.Swap(true)
 	if !first && crc32.ChecksumIEEE([]byte(t.Name()))%m.oneIn != 0 {
-		t.Skipf("-short runs one in %d cells", m.oneIn)
+		t.Skipf(`a quick run has one in %d cells; "make test-all" has all`, m.oneIn)
 	}
 }

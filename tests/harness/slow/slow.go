@@ -9,7 +9,7 @@ import (
 func Test(t testing.TB) {
 	t.Helper()
 	if testing.Short() && os.Getenv("SLUICE_SLOW") == "" {
-		t.Skip("slow; runs without -short, or with SLUICE_SLOW=1")
+		t.Skip(`slow; runs with "make test-all", or with -short=false`)
 	}
 }
 
@@ -26,6 +26,20 @@ func UnderRace(t testing.TB) {
 func Bulk(t testing.TB) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("moves much data; runs without -short")
+		t.Skip(`very slow; runs with "make test-all", or with -short=false`)
 	}
+}
+
+// ToolsRequired reports whether the run must have every tool that its tests use. The make targets that need more than Go
+// say so by naming the router's binary in SLUICE_BIN.
+func ToolsRequired() bool { return os.Getenv("SLUICE_BIN") != "" }
+
+// Missing ends a test that needs something that is not installed. The test fails if tools are required, and is otherwise
+// skipped.
+func Missing(t testing.TB, what string) {
+	t.Helper()
+	if ToolsRequired() {
+		t.Fatalf("%s is missing; see make test-deps", what)
+	}
+	t.Skipf("%s is missing; see make test-deps", what)
 }

@@ -22,6 +22,7 @@ import (
 	"sluice/router/control/enroll"
 	"sluice/router/control/web"
 	"sluice/router/listen"
+	"sluice/tests/harness/slow"
 )
 
 const lifetime = 12 * time.Second
@@ -186,9 +187,7 @@ func TestRenewalAndRevocationAcrossHops(t *testing.T) {
 }
 
 func TestMeshOutlivesItsCA(t *testing.T) {
-	if testing.Short() {
-		t.Skip("many TLS handshakes")
-	}
+	slow.Bulk(t) // many TLS handshakes
 	withMesh(t, func(m *mesh) {
 		m.add("shop", enroll.Edge, "paris", true) // before it can know of the others
 		m.add("rome", enroll.Interior, "paris", true)

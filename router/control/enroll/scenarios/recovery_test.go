@@ -13,6 +13,7 @@ import (
 	"sluice/router"
 	"sluice/router/control/enroll"
 	"sluice/router/listen"
+	"sluice/tests/harness/slow"
 )
 
 func TestRenewalAfterTheClockWasAhead(t *testing.T) {
@@ -59,9 +60,7 @@ func TestRevocationSurvivesARestoredCA(t *testing.T) {
 }
 
 func TestRelayThroughASiteThatJoinedAgain(t *testing.T) {
-	if testing.Short() {
-		t.Skip("many TLS handshakes")
-	}
+	slow.Bulk(t) // many TLS handshakes
 	withMesh(t, func(m *mesh) {
 		m.add("rome", enroll.Interior, "paris", false)
 		m.ok(m.join(m.invite("oslo", enroll.Interior, "rome"), false))
@@ -151,9 +150,7 @@ func alsoTo(site string) []string {
 }
 
 func TestRelayBacktracks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("many TLS handshakes")
-	}
+	slow.Bulk(t) // many TLS handshakes
 	withMesh(t, func(m *mesh) {
 		m.ok(m.join(m.invite("rome", enroll.Interior, "paris"), false))
 		m.start("rome", "host: paris", "host: nowhere")

@@ -108,11 +108,12 @@ func TestWaysToLogIn(t *testing.T) {
 func TestOffers(t *testing.T) {
 	all, some := keys(t, "p", "SCRAM-SHA-256", "SCRAM-SHA-512"), keys(t, "p", "SCRAM-SHA-256")
 	for text, want := range map[string]string{
-		"a:" + all + "\nb:" + some:                    "SCRAM-SHA-512 if asked, SCRAM-SHA-256",
-		"a:" + all + "\nb:" + hash(t, "p"):            "SCRAM-SHA-512 if asked, SCRAM-SHA-256 if asked",
-		"a:" + hash(t, "p"):                           "",
-		"a:{plain}p":                                  "SCRAM-SHA-512, SCRAM-SHA-256, SCRAM-SHA-1",
-		"# nobody":                                    "",
+		"a:" + all + "\nb:" + some:         "SCRAM-SHA-512 if asked, SCRAM-SHA-256",
+		"a:" + all + "\nb:" + hash(t, "p"): "SCRAM-SHA-512 if asked, SCRAM-SHA-256 if asked",
+		"a:" + hash(t, "p"):                "",
+		"a:{plain}p":                       "SCRAM-SHA-512, SCRAM-SHA-256, SCRAM-SHA-1",
+		"# nobody":                         "",
+
 		"a:{plain}p\nb:" + keys(t, "", "SCRAM-SHA-1"): "SCRAM-SHA-512 if asked, SCRAM-SHA-256 if asked, SCRAM-SHA-1",
 	} {
 		u := load(t, write(t, "", text))

@@ -17,6 +17,7 @@ func TestMistakesOfTheStart(t *testing.T) {
 		"listener {\nhost: 127.0.0.1\nsocketAddressFamily: IPv6\n}\n":                "3:22: error: socketAddressFamily is IPv6, but host is an IPv4 address",
 		"listener {\nhost: ::1\nsocketAddressFamily: IPv4\n}\n":                      "3:22: error: socketAddressFamily is IPv4, but host is an IPv6 address",
 		"listener {\nhost: ::\nsocketAddressFamily: IPv4\nallowInsecure: yes\n}\n":   "",
+
 		"listener {\nhost: *\n}\n":                                                                                                    "2:7: error: host must be a host name or IP address, but is \"*\"; use 0.0.0.0 for all",
 		"address {\nprefix: topic://orders/created\n}\n":                                                                              `2:9: error: prefix "topic://orders/created" is a URL`,
 		policy + group("sourcePattern: a..b"):                                                                                         `9:16: error: sourcePattern must have only one . or / between words, but is "a..b"`,

@@ -31,8 +31,9 @@ func Send() *cli.Command {
 			"if a message was not accepted.\n\n" +
 			"With --resubmit, --file has the lines of \"sluice receive --json\". Each message is restored from\n" +
 			"its key \"encoded\" alone, with the same properties and body. It loses the annotations of routers,\n" +
-			"including those of a dead letter, and its delivery count. Sending stops at a damaged line.\n" +
-			"An edit of another key, such as \"body\", has no effect and draws a warning.\n\n" +
+			"including those of a dead letter, and its delivery count. Annotations that a worker has added\n" +
+			"stay. Sending stops at a damaged line. An edit of another key, such as \"body\", has no effect\n" +
+			"and draws a warning.\n\n" +
 			"Examples:\n" +
 			"   sluice send queue \"hello\"\n" +
 			"   sluice send --to queue \"hello\"              # over an anonymous link\n" +

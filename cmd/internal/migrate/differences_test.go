@@ -114,6 +114,13 @@ func TestSelectorsApplyDespiteIgnoreSelectors(t *testing.T) {
 	}
 }
 
+func TestReportsReleasedAfterDetach(t *testing.T) {
+	notice := strings.Join(planOf(t, "old.yaml", "router: {}").Notice, "\n")
+	if !strings.Contains(notice, "closes its link with unsettled messages, their senders hear released") {
+		t.Error(notice)
+	}
+}
+
 func TestRepairsFilesAsSaved(t *testing.T) {
 	p := planOf(t, "old.conf", "\ufefflistener\u00a0{\r\u00a0addr:\u00a0127.0.0.1\r}\r")
 	if p.Config == nil || p.Config.Listeners[0].Host != "127.0.0.1" {

@@ -141,6 +141,7 @@ type tlsServer struct {
 	pos         Position
 	profile     string
 	clientCerts bool // it offers EXTERNAL or requires client certificates
+	onlyCerts   bool // it is an HTTP listener that requires certificates only because it has no other way to log in
 }
 
 // checkProfiles reports listeners whose profile lacks a certificate that they need.
@@ -154,7 +155,11 @@ func (b *builder) checkProfiles() {
 		if p != nil && p.CertFile == "" {
 			b.mistake(s.pos, "sslProfile %s has no certificate, but a listener needs one; set certFile and privateKeyFile in the sslProfile", quoted(p.Name))
 		}
-		if p != nil && p.CACertFile == "" && s.clientCerts {
+		switch {
+		case p == nil || p.CACertFile != "":
+		case s.onlyCerts: // not an error, because the listener's health probes work without a login
+			b.warn(s.pos, "authenticatePeer is set, but clients have no way to log in; set saslUsersFile or oauthProvider in the listener, or caCertFile in sslProfile %s", quoted(p.Name))
+		case s.clientCerts:
 			b.warn(s.pos, "sslProfile %s has no caCertFile, so no client can log in with a certificate; set caCertFile in the sslProfile", quoted(p.Name))
 		}
 	}
@@ -215,7 +220,8 @@ func (b *builder) checkListenerSecurity(e *entity, l *Listener, isHost bool) {
 	}
 	external, password := slices.Contains(l.SASLMechanisms, "EXTERNAL"), slices.ContainsFunc(l.SASLMechanisms, withPassword)
 	if !noTLS {
-		b.servers = append(b.servers, tlsServer{e.posOf("sslProfile"), l.SSLProfile, external || l.ClientAuth() == tls.RequireAndVerifyClientCert})
+		required := l.ClientAuth() == tls.RequireAndVerifyClientCert
+		b.servers = append(b.servers, tlsServer{e.posOf("sslProfile"), l.SSLProfile, external || required, required && !external})
 	}
 	if external && noTLS && len(l.SASLMechanisms) == 1 && l.takesAMQP() {
 		b.mistake(e.posOf("saslMechanisms"), "EXTERNAL needs an sslProfile; set sslProfile in the listener, or use another mechanism")

@@ -290,6 +290,45 @@ func TestSendCausesNoRefusals(t *testing.T) {
 	}
 }
 
+// Senders that connect later can use up a limit that had room for a diagnosis. A sender then asks only once, and the advice
+// concerns the limit.
+func TestSendStopsAskingAtAConnectionLimit(t *testing.T) {
+	startSignalHandling()
+	synctest.Test(t, func(t *testing.T) {
+		p := newPlant(t, false, "a third connection")
+		defer p.close()
+		for range 2 {
+			p.clients.Go(func() { p.sluice("A", "send", "jobs", "x") })
+			time.Sleep(time.Second)
+		}
+		time.Sleep(time.Minute)
+		router := p.mesh.Router("A").Inside()
+		if rows := router.Refusals(); len(rows) != 1 || rows[0].Count != 1 {
+			t.Errorf("the router has refused %+v, want one login", rows)
+		}
+		if problems := fmt.Sprint(router.Problems()); !strings.Contains(problems, "raise the limit") || strings.Contains(problems, "block its host") {
+			t.Errorf("the problems are %s", problems)
+		}
+	})
+}
+
+// A durable job is not accepted on arrival. If there is no worker, its sender must not blame one.
+func TestSendOfDurableJobWithoutWorker(t *testing.T) {
+	startSignalHandling()
+	synctest.Test(t, func(t *testing.T) {
+		p := newPlant(t, false, "", func(queue *config.Address) { queue.AcceptWhen = "queued" })
+		defer p.close()
+		_, said := p.sluice("A", "send", "jobs", "x", "--durable", "--timeout", "30")
+		for text, want := range map[string]bool{
+			`Durable jobs wait until a worker of "jobs" has finished them`: true, `No receiver for "jobs"`: true, "have not settled": false,
+		} {
+			if strings.Contains(said, text) != want {
+				t.Errorf("send says %q; want %q: %v", said, text, want)
+			}
+		}
+	})
+}
+
 // Every router that holds jobs is listed, the largest backlog first, and a folded entry names the next ones.
 func TestEveryBacklogIsListed(t *testing.T) {
 	startSignalHandling()
@@ -344,9 +383,12 @@ type plant struct {
 	producerAt, workerAt string
 }
 
-func newPlant(t *testing.T, mesh bool, denied string) *plant {
+func newPlant(t *testing.T, mesh bool, denied string, changes ...func(queue *config.Address)) *plant {
 	queue := config.DefaultAddress()
 	queue.Prefix, queue.WorkQueue, queue.Retry, queue.DeadLetterAddress = "jobs", true, 5*time.Minute, "failed"
+	for _, change := range changes {
+		change(&queue)
+	}
 	p := &plant{t: t, producerAt: "A", workerAt: "A", options: bubble.Options{
 		Addresses: []config.Address{queue, {Prefix: "failed", WorkQueue: true}}, PipeBytes: 256 << 10, Limits: config.Limits{MaxFrameSize: 64 << 10},
 		Configure: func(c *config.Config) { c.Router.StuckDelivery = 30 * time.Second },
@@ -385,6 +427,8 @@ func policyWithout(denied string) []config.Vhost {
 		g.Targets = []string{"_*", "$management", "jobs"}
 	case "a second connection":
 		g.PerUser = 1
+	case "a third connection":
+		g.PerUser = 2
 	case "a second session":
 		g.MaxSessions = 1
 	case "receivers":

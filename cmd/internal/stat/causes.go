@@ -67,33 +67,42 @@ func Diagnose(ctx context.Context, routers []Router, address string) (string, er
 	return "", nil
 }
 
-// maxSearchedLinks is the largest number of links at which DeadLetterWait searches a router, which has to visit all of them.
+// maxSearchedLinks is the largest number of links at which SenderWait searches a router, which has to visit all of them.
 const maxSearchedLinks = 10_000
 
-// DeadLetterWait returns the dead-letter address that holds up the sending link with this name. It returns "" if there is none,
-// or if the router does not say.
-func DeadLetterWait(ctx context.Context, c management.Caller, link string) string {
+// A Wait says why a sending link is held up at a work queue. It is zero for any other reason, or if the router does not say.
+type Wait struct {
+	DeadLetters string // the dead-letter address at which the link's jobs wait
+	Durable     bool   // the link's jobs are durable, so the queue does not accept them on arrival
+}
+
+// SenderWait returns the Wait of the sending link with this name.
+func SenderWait(ctx context.Context, c management.Caller, link string) Wait {
 	size := management.Query{Type: schema.Prefix + "router", Attributes: []string{"linkCount"}}
 	for page, err := range size.Run(ctx, c) {
 		if err != nil || len(page.Rows) == 0 {
-			return ""
+			return Wait{}
 		}
 		if n, _ := asNumber(page.Objects()[0].Map()["linkCount"]); n > maxSearchedLinks {
-			return ""
+			return Wait{}
 		}
 	}
 	own := management.Query{Type: schema.Prefix + "router.link", Wanted: []string{"linkName", "waitReason", waitsForAddress}}
 	own.Where = []management.Condition{{Attributes: []string{"linkName"}, In: []string{link}}}
 	for page, err := range own.Run(ctx, c) {
 		if err != nil {
-			return ""
+			return Wait{}
 		}
 		for _, o := range page.Objects() {
-			if m := o.Map(); m["linkName"] == link && m["waitReason"] == "dead-letter" {
+			switch m := o.Map(); {
+			case m["linkName"] != link:
+			case m["waitReason"] == "dead-letter":
 				key, _ := m[waitsForAddress].(string)
-				return split(key).address
+				return Wait{DeadLetters: split(key).address}
+			case m["waitReason"] == "durable-job":
+				return Wait{Durable: true}
 			}
 		}
 	}
-	return ""
+	return Wait{}
 }

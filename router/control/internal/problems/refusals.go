@@ -101,11 +101,15 @@ func refusedLogins(s *Snapshot) (list []finding) {
 			continue
 		}
 		user, host := userAndHost(&r)
+		advice := "Correct the client's credentials or rights, or block its host"
+		if strings.Contains(r.Reason, "the limit maxConnections") { // or maxConnectionsPerUser, or maxConnectionsPerHost
+			advice = "Close connections that are not needed, or raise the limit"
+		}
 		list = append(list, found(measure.Problem{
 			Type: "listener", Name: user, Key: user + "@" + host, Peers: []string{host}, Since: r.Since,
 			Text: fmt.Sprintf("router %s has refused %s of %s from %s: %s",
 				s.ID, Count(r.Count, "login"), cmp.Or(user, "a client"), host, r.Reason),
-			Advice:  "Correct the client's credentials or rights, or block its host. See the attempts",
+			Advice:  advice + ". See the attempts",
 			Command: s.here("sluice stat log SERVER"),
 		}))
 	}

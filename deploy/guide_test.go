@@ -122,7 +122,7 @@ func loaded(t *testing.T, page, text string) (configs []*config.Config) {
 	for _, b := range blocks(text) {
 		switch b.language {
 		case "conf", "yaml", "json":
-		case "sh", "console", "bat", "powershell", "text", "ini", "python", "js", "go", "java", "csharp", "cpp":
+		case "sh", "console", "bat", "powershell", "text", "ini", "python", "js", "html", "go", "java", "csharp", "cpp":
 			continue
 		default:
 			t.Errorf("%s: an example has the language %q, which is not checked", page, b.language)

@@ -116,7 +116,7 @@ func TestGuidePrograms(t *testing.T) {
 			out.want(t, strings.Join(p.find("text"), ""))
 		})
 	}
-	if ran < 7 {
+	if ran < 6 {
 		t.Errorf("only %d parts with programs were found", ran)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/runtime"
+	"github.com/chromedp/cdproto/security"
 	"github.com/chromedp/chromedp"
 
 	"sluice/tests/harness"
@@ -159,6 +160,15 @@ func (b *Page) Prefers(scheme string) {
 	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
 	})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// IgnoreCertificateErrors lets the page use servers whose certificates the test has made.
+func (b *Page) IgnoreCertificateErrors() {
+	b.t.Helper()
+	_, err := chromedp.Call(b.ctx, security.SetIgnoreCertificateErrors, security.SetIgnoreCertificateErrorsParams{Ignore: true})
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -11,10 +11,12 @@
 //	edge router      one for the uplinks
 //	each listener, HTTP listener, connector, TLS profile and identity provider
 //	                 one
-//	each connection  its reader and, while its socket is full, its writer
+//	each connection  its reader and, while its socket is full, its writer; on Linux, a reader only
+//	                 while the connection is busy or has to wait
 //
-// Run waits for all of these. Besides, package driver begins short ones, which
-// only finish work between connections, package auth some that compare passwords, and
+// Run waits for all of these. On Linux, the process also has one event loop, which serves the sockets
+// of all its routers and never ends; see [Router.Close]. Besides, package driver begins short ones,
+// which only finish work between connections, package auth some that compare passwords, and
 // package logging those that write logs.
 //
 // The order of locks is in package links.

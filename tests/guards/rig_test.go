@@ -41,7 +41,8 @@ type credentials struct {
 
 func newCredentials(t *testing.T) *credentials {
 	c := &credentials{dir: t.TempDir(), roots: x509.NewCertPool()}
-	from, to := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+	from := time.Date(1999, 1, 1, 0, 0, 0, 0, time.UTC) // before the start of fake time
+	to := time.Now().Add(time.Hour)
 	issue := func(serial int64, name string, ca *tls.Certificate) tls.Certificate {
 		public, key, err := ed25519.GenerateKey(nil)
 		must(t, err)

@@ -10,6 +10,10 @@
 // Whether this machine lets a router start, with its addresses and its syslog, is
 // found out on demand ([Options].Probe).
 //
+// A program gets its Config from [LoadText] or [LoadValues], and may then change it. Only the loader
+// applies defaults and derives fields. The router ignores Address.Prefix in favour of Address.Match,
+// for example, and Vhost.Written in favour of Vhost.Groups. Vhosts have no effect without Policy.Enabled.
+//
 // The package starts nothing and keeps nothing. Whoever runs a Config compares
 // a newly loaded one with it to reload.
 package config

@@ -34,7 +34,7 @@ type Cable struct {
 }
 
 func newMesh(t testing.TB) *Mesh {
-	m := &Mesh{T: t, network: &network{ports: make(map[string]*port), frozen: make(map[string]bool)}, base: buffers.Outstanding()}
+	m := &Mesh{T: t, network: NewNetwork().network, base: buffers.Outstanding()}
 	t.Cleanup(m.finish)
 	return m
 }

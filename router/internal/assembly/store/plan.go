@@ -125,7 +125,7 @@ func (t *table) mergeFile(tx *Tx) {
 	}
 }
 
-// validate adds steps for the dependents of earlier tables' changes, and checks all new references.
+// validate adds steps for the dependents of earlier tables' changes, and checks all new entities and their references.
 func (t *table) validate(tx *Tx) error {
 	for _, c := range tx.Changes {
 		if !t.kind.options().HasRefs {
@@ -159,8 +159,19 @@ func (t *table) validate(tx *Tx) error {
 				return t.failed(tx, s, &RefError{self, r, false})
 			}
 		}
+		if err := t.kind.validate(tx, s.New.value); err != nil {
+			return t.invalid(s.New, err)
+		}
 	}
 	return nil
+}
+
+// invalid adds an entity to the error with which Type.Validate has refused it.
+func (t *table) invalid(e *entity, err error) error {
+	if e.Key == "" {
+		return fmt.Errorf("%s: %w", t.section, err)
+	}
+	return fmt.Errorf("%s %q: %w", t.section, e.Key, err)
 }
 
 // A RefError refuses a change that would leave a dangling reference.

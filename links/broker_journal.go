@@ -84,8 +84,8 @@ const (
 // full reports whether the journal has reached its limit of bytes or records. The byte limit is a sixteenth of
 // maxJournalBytes while the connection is short of memory.
 func (j *journal) full() bool {
-	return j.bytes >= maxJournalBytes+int(j.growth) || len(j.records) >= maxRecords+int(j.growth/deliveryBytes) ||
-		(j.bytes >= maxJournalBytes/16 && j.s.conn.Config().Holder.Tight())
+	atLimit := j.bytes >= maxJournalBytes+int(j.growth) || len(j.records) >= maxRecords+int(j.growth/deliveryBytes)
+	return atLimit || (j.bytes >= maxJournalBytes/16 && j.s.conn.Config().Holder.Tight())
 }
 
 // inFlight returns the number of recorded messages that have been sent on the current link.
@@ -319,7 +319,10 @@ func (j *journal) charge(n int) {
 // released counts as taken by the broker.
 func (j *journal) disposed(c *Copy, p *transport.Disposition) {
 	r := j.records[c]
-	if r == nil || (!p.Settled && (!p.State.IsTerminal() || j.resending(r))) {
+	if r == nil {
+		return
+	}
+	if final := p.Settled || (p.State.IsTerminal() && !j.resending(r)); !final {
 		return
 	}
 	j.failures, j.rejected, j.progressAt = 0, nil, clock.Now()

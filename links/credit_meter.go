@@ -101,7 +101,11 @@ func (r *Receiver) SetMeter(m Meter) {
 // credit on to other routers or to brokers. A drain includes none, because it would use up more credit than the peer's
 // address knows of.
 func (r *Receiver) burstCredit() int64 {
-	if r.metered != nil && r.metered.bursts && !r.draining && r.stop == mayGoOn && r.credit.Left() > 0 {
+	if r.metered == nil || !r.metered.bursts {
+		return 0
+	}
+	grantsCredit := !r.draining && r.stop == mayGoOn && r.credit.Left() > 0
+	if grantsCredit {
 		return burstCredit
 	}
 	return 0
@@ -173,7 +177,8 @@ func (r *Receiver) grantMetered() WaitReason {
 		m.yieldPending = true
 		r.ep.WantFlow()
 	}
-	m.bursts = r.peer.MeshCredit && w.Exact && !offer.Shared && !offer.Stored && r.Conn().RTT() >= buffers.LongRTT
+	mayComeBack := offer.Shared || offer.Stored // the peer has other receivers, or its messages are a broker's
+	m.bursts = r.peer.MeshCredit && w.Exact && !mayComeBack && r.Conn().RTT() >= buffers.LongRTT
 	if r.stop != mayGoOn {
 		return waitStopped
 	}

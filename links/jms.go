@@ -104,6 +104,11 @@ func jmsDestinationIn(b []byte, m annotationMap) string {
 // isSymbol reports whether b is an AMQP encoding of the symbol name.
 func isSymbol(b []byte, name string) bool {
 	const sym8, sym32 = 0xa3, 0xb3
-	return (len(b) == 2+len(name) && b[0] == sym8 && string(b[2:]) == name) ||
-		(len(b) == 5+len(name) && b[0] == sym32 && string(b[5:]) == name)
+	switch header := len(b) - len(name); header {
+	case 2:
+		return b[0] == sym8 && string(b[header:]) == name
+	case 5:
+		return b[0] == sym32 && string(b[header:]) == name
+	}
+	return false
 }

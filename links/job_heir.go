@@ -150,7 +150,7 @@ func (j job) OfferNumber() uint8 { return uint8(j.d.notes.handover >> handoverKi
 // must be complete.
 func (j job) CanHandOver() bool {
 	d := j.d
-	return j.IsOwn() && d.Settled() && d.Complete() && !d.Aborted() && d.part == nil
+	return j.IsOwn() && d.Settled() && d.arrivedInFull() && d.part == nil
 }
 
 // CanHandOverTo is CanHandOver for the neighbour behind heir, a hop from NewHeir.

@@ -47,7 +47,8 @@ func annotationsAt(b []byte, at int) (m annotationMap, ok bool) {
 		return m, false
 	}
 	size := m.entries.to - m.entries.from
-	return m, m.entries.to <= len(b) && m.items%2 == 0 && m.items <= size && (m.items > 0 || size == 0)
+	countFitsSize := m.items <= size && (m.items > 0 || size == 0)
+	return m, m.entries.to <= len(b) && m.items%2 == 0 && countFitsSize
 }
 
 // beginsBare reports whether b begins with a section that follows the annotations.
@@ -113,10 +114,15 @@ func (n *notes) sameRouterEntries(first, b []byte, m annotationMap, p *Peer) boo
 	own := n.senderEntries(m)
 	at := own.entries.from
 	end := own.entries.to
-	if n.routers && (own.items < 0 || at > end ||
-		!bytes.Equal(b[m.entries.from:at], first[n.all.entries.from:n.user.from]) ||
-		!bytes.Equal(b[end:m.entries.to], first[n.user.to:n.section.to])) {
-		return false
+	if n.routers {
+		if tooShort := own.items < 0 || at > end; tooShort {
+			return false
+		}
+		sameAround := bytes.Equal(b[m.entries.from:at], first[n.all.entries.from:n.user.from]) &&
+			bytes.Equal(b[end:m.entries.to], first[n.user.to:n.section.to])
+		if !sameAround {
+			return false
+		}
 	}
 	switch {
 	case p.Sluice:

@@ -33,7 +33,8 @@ var (
 // the caller's reference to e. If e cannot join d, Merge changes nothing and returns false. It is called under the lock of
 // the connection on which both arrived, before they are forwarded.
 func (d *Delivery) Merge(e *Delivery) bool {
-	if e.n > 1 || d.n == longestRun || !d.mergeable() || !e.mergeable() || !d.treatedLike(e) {
+	fits := e.n <= 1 && d.n != longestRun
+	if !fits || !d.mergeable() || !e.mergeable() || !d.treatedLike(e) {
 		return false
 	}
 	// The ids must ascend, because they decide the order of messages that come back to an address. The branches of one
@@ -59,8 +60,11 @@ func (d *Delivery) Merge(e *Delivery) bool {
 // In particular, d has not been forwarded or split into shares for several destinations, and has no parent Delivery.
 func (d *Delivery) mergeable() bool {
 	independent := d.parent == nil && d.cutFrom == nil
-	return d.batchable() && d.address == nil && independent && d.reached == nil && d.Shares() == 0 && d.notes.mixed == nil
+	return d.batchable() && independent && d.unforwarded() && d.notes.mixed == nil
 }
+
+// unforwarded reports whether d has reached no address, and has not been split into shares.
+func (d *Delivery) unforwarded() bool { return d.address == nil && d.reached == nil && d.Shares() == 0 }
 
 // treatedLike reports whether d and e arrived on the same link at the same time, and are settled, routed and counted in the
 // same way. Their topics may differ.

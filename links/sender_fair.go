@@ -48,7 +48,8 @@ var creditPrefix = []byte("/$sluice.1/")
 func (c *Copy) flow() flowKey {
 	d := c.d
 	key := flowKey{address: c.home(), priority: d.Priority}
-	if c.prefix == "" && c.outlet.subscription == nil && d.from.anonymous && (c.outlet.hop != nil || c.to.hop != nil) {
+	addressedByTo := c.prefix == "" && c.outlet.subscription == nil && d.from.anonymous
+	if addressedByTo && (c.outlet.hop != nil || c.to.hop != nil) {
 		key.to = d.hashTo()
 	}
 	return key

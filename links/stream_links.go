@@ -146,8 +146,12 @@ func (w *Way) attachPending(by *transport.Conn) {
 // keepSpare attaches a spare link if the peer is a sluice router with a long RTT, no link is idle or spare, and less than
 // half of the maximum is attached. The next streamed message then need not wait for an attach. The caller holds w.mu.
 func (w *Way) keepSpare(by *transport.Conn) {
-	if len(w.idle) == 0 && w.spare == nil && len(w.streamLinks) < w.most/2 &&
-		w.peer.Sure && !w.closed && !w.noStreams.Load() && w.Conn.RTT() >= buffers.LongRTT {
+	lacksSpare := len(w.idle) == 0 && w.spare == nil && len(w.streamLinks) < w.most/2
+	if !lacksSpare {
+		return
+	}
+	mayAttach := w.peer.Sure && !w.closed && !w.noStreams.Load()
+	if mayAttach && w.Conn.RTT() >= buffers.LongRTT {
 		w.spare = w.newStream(by)
 	}
 }

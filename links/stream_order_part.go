@@ -115,7 +115,10 @@ func (p *streamPart) checkLocked(is func(*streamPart) bool) bool {
 }
 
 func (p *streamPart) needsPlace() bool {
-	return !p.ended.Load() && (p.awaits.Load() || (p.status == partDisplaced && p.ticket == nil))
+	if p.ended.Load() {
+		return false
+	}
+	return p.awaits.Load() || (p.status == partDisplaced && p.ticket == nil)
 }
 
 func (p *streamPart) cameLate() bool { return p.ticket != nil && p.ticket.late }

@@ -147,7 +147,9 @@ func (r *Receiver) awaitConfirmation(first *waitingFrame) {
 func (f *waitingFrame) to(p *Peer) string {
 	b := f.payload.Bytes()
 	env, err := messaging.Scan(b, messaging.SectionProperties)
-	if f.format != 0 || err != nil || env.Properties.Len() == 0 || (p.Believe != BelieveNone && env.MessageAnnotations.Len() > 0) {
+	hasProperties := f.format == 0 && err == nil && env.Properties.Len() > 0
+	mayBeOverridden := p.Believe != BelieveNone && env.MessageAnnotations.Len() > 0
+	if !hasProperties || mayBeOverridden {
 		return ""
 	}
 	to, _, _ := messaging.PropertiesTo(env.Properties.Of(b))

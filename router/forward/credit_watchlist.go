@@ -213,7 +213,7 @@ func (s *source) creditThreshold() int { return s.flowThreshold() - len(s.reserv
 // awaitsOtherBrokers reports whether the source has a broker's backlog and no credit, and may have to make a request as
 // soon as other brokers have used their credit.
 func (s *source) awaitsOtherBrokers() bool {
-	return s.Stored && !s.requesting && s.Credit == 0 && s.Available > len(s.reserved) && !s.waitsWith(s.Priority)
+	return s.storedWithoutRequest() && s.Credit == 0 && s.hasUnreservedBacklog() && !s.waitsWith(s.Priority)
 }
 
 // ofProxy sets the thresholds at which edgePeer.needsReport may become true. The argument own is the number of messages in

@@ -46,7 +46,8 @@ func (v edgeView) routes(follows func() bool) (up, local bool) {
 		return v.unlinking || follows(), v.local
 	}
 	// The address may have lost its link since the message was looked up.
-	return v.local || v.delegated || ((v.multicast || v.stranded) && !v.fallback), v.local
+	needsUplink := (v.multicast || v.stranded) && !v.fallback
+	return v.local || v.delegated || needsUplink, v.local
 }
 
 // noteSent records that a message to the given address takes the route. The function inFlight counts the messages on the

@@ -113,7 +113,8 @@ func (x *filterDemand) scanFor(scan *summary.Scan, side *links.Side) {
 	own := x.bySide[side]
 	wanted := func(key string) bool {
 		uses := x.uses[key].all
-		return uses > 1 || (uses == 1 && (own == nil || !own.asksFor(key)))
+		onlyOwn := uses == 1 && own != nil && own.asksFor(key)
+		return uses >= 1 && !onlyOwn
 	}
 	scanSpecialKeys(scan, wanted)
 	scan.Include(&x.all, wanted)

@@ -388,7 +388,11 @@ func (a *Address) FilterBacklog(now int64) (f FilterBacklog, is bool) {
 	la := a.lock()
 	defer la.release()
 	b := la.backlog()
-	if b == nil || (!b.hasSlow() && (b.usage.busySince == 0 || now-b.usage.busySince < backlogTimeout)) {
+	if b == nil {
+		return f, false
+	}
+	lasting := b.usage.busySince != 0 && now-b.usage.busySince >= backlogTimeout
+	if !b.hasSlow() && !lasting {
 		return f, false
 	}
 	dest := b.culprit()

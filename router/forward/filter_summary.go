@@ -105,7 +105,11 @@ const plainForAll = 2
 
 // hasSummary reports whether edge links may have been sent a summary with filters for the address.
 func (a lockedAddress) hasSummary() bool {
-	return (a.multicasts() && a.dests.selection != nil) || (a.isTopic() && a.topic.summarized) || a.subscriber().announcesFilter()
+	if filteredMulticast := a.multicasts() && a.dests.selection != nil; filteredMulticast {
+		return true
+	}
+	summarizedTopic := a.isTopic() && a.topic.summarized
+	return summarizedTopic || a.subscriber().announcesFilter()
 }
 
 // summaryChanged notifies the edge links and the mesh that the summary may have changed. For a wildcard subscription, it

@@ -21,8 +21,9 @@ import (
 // senders.streamed once no message is left. The destinations are examined only while that flag is set.
 func (a lockedAddress) uploading() bool {
 	if a.senders.streamed {
-		a.senders.streamed = a.waits.count > 0 || a.streams != nil ||
-			(a.replies != nil && len(a.replies.uploads) > 0) || slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return d.Load() > 0 })
+		hasReplyUploads := a.replies != nil && len(a.replies.uploads) > 0
+		queuedOrStreaming := a.waits.count > 0 || a.streams != nil || hasReplyUploads
+		a.senders.streamed = queuedOrStreaming || slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return d.Load() > 0 })
 	}
 	return a.senders.streamed
 }

@@ -153,9 +153,12 @@ func (d Disposition) refused(state messaging.DeliveryState) bool {
 		return false
 	}
 	r, ok := ParseRefusal(state, d.PeerReturns)
+	if ok {
+		return true
+	}
 	// The next router passes a worker's failure on unchanged if it could not keep the job, or if the address is not
 	// configured as a work queue there. For a job, that counts as a refusal too.
-	return ok || (d.Job && r.Workers == unnamedWorkers && !Has(&state, KeyReturned))
+	return d.Job && r.Workers == unnamedWorkers && !Has(&state, KeyReturned)
 }
 
 // returned reports whether the next router has returned the message. A next hop without PeerReturns does not indicate

@@ -4,11 +4,6 @@ import "sluice/links"
 
 // This file tells incoming links which messages have to be complete before they are forwarded (links/stream_whole.go).
 
-var (
-	_ links.Gatherer = (*Address)(nil)
-	_ links.Gatherer = (*Anonymous)(nil)
-)
-
 // GatherRule implements links.Gatherer.
 func (a *Address) GatherRule([]byte, byte) links.GatherRule {
 	a.mu.Lock()

@@ -72,6 +72,8 @@ type service struct {
 	exitStatus int           // valid after ended
 }
 
+var _ serviceManager = (*service)(nil)
+
 func newService(program func(output io.Writer) int) *service {
 	return &service{
 		program:    program,

@@ -42,6 +42,11 @@ type probe struct {
 	ended func(nodeKind)
 }
 
+var _ interface {
+	transport.Receiving
+	transport.Initiated
+} = (*probe)(nil)
+
 // probe attaches a probe link in place of the auto-link of l, and notifies the agent of the result when the probe ends.
 func (a *Agent) probe(l *carrier, cfg *config.AutoLink, release func()) (err error) {
 	p := &probe{kind: nodeOther, ended: func(kind nodeKind) {

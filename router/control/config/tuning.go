@@ -29,9 +29,17 @@ func (l *Limits) FixedWindows() FixedLimits {
 	}
 }
 
+// A selfTuning entity has limits that may grow.
+type selfTuning interface{ FixedWindows() FixedLimits }
+
+var (
+	_ selfTuning = (*Listener)(nil)
+	_ selfTuning = (*Connector)(nil)
+)
+
 // isFixed reports whether an entity has a self-tuning limit of this name that must not grow.
 func isFixed(entity any, attribute string) bool {
-	l, ok := entity.(interface{ FixedWindows() FixedLimits })
+	l, ok := entity.(selfTuning)
 	return ok && l.FixedWindows().has(attribute)
 }
 

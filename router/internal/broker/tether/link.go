@@ -18,6 +18,8 @@ type link struct {
 	end  context.CancelFunc
 }
 
+var _ transport.Receiving = (*link)(nil)
+
 // attach attaches a tether to the previous router, in a session of its own. If no session can be begun, as at the
 // connection's session limit, the tether uses the session of the routed link. That session belongs to the same client, and
 // then outlasts the routed link.

@@ -25,6 +25,12 @@ type Coordinator struct {
 	requests uint64
 }
 
+// The control plane and package admission find these methods by type assertion.
+var _ interface {
+	links.Link
+	Wanted() *frames.Attach
+} = (*Coordinator)(nil)
+
 // NewCoordinator returns the link that a client has asked for with a, and the attach that answers it. Refusal is called at
 // each declare, and returns an error if the router may no longer coordinate transactions itself.
 func NewCoordinator(t *Table, a *frames.Attach, refusal func() *amqp.Error) (*Coordinator, *frames.Attach) {

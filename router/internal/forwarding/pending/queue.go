@@ -49,9 +49,14 @@ func (q *Queue) Len() int { return int(q.messages.Load()) }
 // Bytes is the total size of the messages, as far as they have arrived. It may be called from any goroutine.
 func (q *Queue) Bytes() int64 { return q.bytes.Load() }
 
+// An addressedQueue is a Queue, or a type that embeds one.
+type addressedQueue interface{ address() string }
+
+var _ addressedQueue = (*Queue)(nil)
+
 // AddressOf returns the address that the messages in place were sent to, if place is a Queue.
 func AddressOf(place links.Address) (name string, isQueue bool) {
-	q, isQueue := place.(interface{ address() string })
+	q, isQueue := place.(addressedQueue)
 	if !isQueue {
 		return "", false
 	}

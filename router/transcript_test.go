@@ -27,7 +27,7 @@ import (
 	"sluice/router/control/web"
 )
 
-var updateTranscripts = flag.Bool("update-transcripts", false, "rewrite the files in testdata/transcripts")
+var update = flag.Bool("update", false, "rewrite the files in testdata/transcripts")
 
 // scriptedPeer is the address at which a router's connector reaches a peer that the test plays.
 const scriptedPeer = "127.0.0.1:7000"
@@ -88,13 +88,13 @@ func playScene(t *testing.T, play func(s *scene)) {
 	got = variableText.ReplaceAllString(got, "$1$2$3$4$5…")
 	got = strings.ReplaceAll(got, "for=… user=anonymous", "for=…") // of connections that never opened
 	file := filepath.Join("testdata", "transcripts", strings.TrimPrefix(t.Name(), "TestTranscript")+".txt")
-	if *updateTranscripts {
+	if *update {
 		noError(t, os.WriteFile(file, []byte(got), 0o644))
 	}
 	want, err := os.ReadFile(file)
 	noError(t, err)
 	if diff := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(got, "\n")); diff != "" {
-		t.Errorf("%s (-want +got); if the change is intended, run the test with -update-transcripts:\n%s", file, diff)
+		t.Errorf("%s (-want +got); if the change is intended, run the test with -update:\n%s", file, diff)
 	}
 }
 

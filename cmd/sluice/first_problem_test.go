@@ -8,12 +8,10 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +19,7 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 
 	"sluice/cmd/internal/client"
+	"sluice/cmd/internal/command/commandtest"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 	"sluice/tests/harness/slow"
@@ -107,7 +106,7 @@ func healthyWorker(p *plant) { p.work(0, false) }
 // The first problem is the root cause, and "sluice stat", the console and "sluice send" name the same one.
 func TestFirstProblem(t *testing.T) {
 	slow.Matrix(t, 6)
-	startSignalHandling()
+	commandtest.StartSignalHandling()
 	for _, i := range incidents {
 		for topology, want := range map[string]string{"one router": i.single, "mesh": i.mesh} {
 			for _, size := range []string{"100", "1Mi"} {
@@ -163,7 +162,7 @@ func (i incident) run(t *testing.T, mesh bool, size, want string) map[string]jso
 
 // A site's first send to a forbidden address names the refusal, unless the address is used within the site.
 func TestForbiddenAddressAtASite(t *testing.T) {
-	startSignalHandling()
+	commandtest.StartSignalHandling()
 	t.Run("at once", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			p := newPlant(t, true, "targets")
@@ -213,7 +212,7 @@ func TestForbiddenAddressAtASite(t *testing.T) {
 
 // The sender of a job that has become a dead letter waits for a reader, and not for the worker.
 func TestDeadLetterWithoutReader(t *testing.T) {
-	startSignalHandling()
+	commandtest.StartSignalHandling()
 	const reason = `Jobs of "jobs" have become dead letters, and wait for a reader of "failed" to accept them`
 	for _, mesh := range []bool{false, true} {
 		t.Run(fmt.Sprint("mesh ", mesh), func(t *testing.T) {
@@ -265,7 +264,7 @@ func TestDeadLetterWithoutReader(t *testing.T) {
 // A waiting sender asks only for what it may, or its questions would become a problem of their own. Nor do they count as
 // its progress.
 func TestSendCausesNoRefusals(t *testing.T) {
-	startSignalHandling()
+	commandtest.StartSignalHandling()
 	for _, row := range []struct {
 		denied          string
 		mesh, diagnosed bool
@@ -293,7 +292,7 @@ func TestSendCausesNoRefusals(t *testing.T) {
 // Senders that connect later can use up a limit that had room for a diagnosis. A sender then asks only once, and the advice
 // concerns the limit.
 func TestSendStopsAskingAtAConnectionLimit(t *testing.T) {
-	startSignalHandling()
+	commandtest.StartSignalHandling()
 	synctest.Test(t, func(t *testing.T) {
 		p := newPlant(t, false, "a third connection")
 		defer p.close()
@@ -314,7 +313,7 @@ func TestSendStopsAskingAtAConnectionLimit(t *testing.T) {
 
 // A durable job is not accepted on arrival. If there is no worker, its sender must not blame one.
 func TestSendOfDurableJobWithoutWorker(t *testing.T) {
-	startSignalHandling()
+	commandtest.StartSignalHandling()
 	synctest.Test(t, func(t *testing.T) {
 		p := newPlant(t, false, "", func(queue *config.Address) { queue.AcceptWhen = "queued" })
 		defer p.close()
@@ -331,7 +330,7 @@ func TestSendOfDurableJobWithoutWorker(t *testing.T) {
 
 // Every router that holds jobs is listed, the largest backlog first, and a folded entry names the next ones.
 func TestEveryBacklogIsListed(t *testing.T) {
-	startSignalHandling()
+	commandtest.StartSignalHandling()
 	var reports map[string]json.RawMessage
 	synctest.Test(t, func(t *testing.T) {
 		p := newPlant(t, true, "")
@@ -361,13 +360,6 @@ func TestEveryBacklogIsListed(t *testing.T) {
 	if got := listedInConsole(t, reports); len(got) != 4 || got[0].Waiting != 40 {
 		t.Errorf("the console lists %q, want all four with the largest first", got)
 	}
-}
-
-// startSignalHandling starts the goroutines of os/signal, which must not belong to a bubble.
-func startSignalHandling() {
-	c := make(chan os.Signal, 1)
-	signal.Notify(c, syscall.SIGTERM)
-	signal.Stop(c)
 }
 
 // A plant is the router A alone, or the edge router E at the hub A with a second interior router B, in fake time.

@@ -19,12 +19,14 @@ import (
 
 	"sluice/cmd/internal/client"
 	"sluice/cmd/internal/command"
+	"sluice/cmd/internal/command/commandtest"
 	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
 
-var updateTranscripts = flag.Bool("update-transcripts", false, "rewrite the output in testdata/transcripts")
+// updating reports whether the transcripts are to be rewritten. Package guidetest defines the flag for this test binary.
+func updating() bool { return flag.Lookup("update").Value.String() == "true" }
 
 func TestTranscriptOfSend(t *testing.T)    { replayTranscript(t, "send") }
 func TestTranscriptOfReceive(t *testing.T) { replayTranscript(t, "receive") }
@@ -40,7 +42,7 @@ func TestTranscriptOfUsage(t *testing.T)   { replayTranscript(t, "usage") }
 // step of shellSession.do, and one that begins with "#" is a comment. The other lines are the expected output: first standard
 // output, then standard error with the prefix "! ", and then the exit status and the error, if there is one.
 func replayTranscript(t *testing.T, name string) {
-	startSignalHandling()
+	commandtest.StartSignalHandling()
 	file := filepath.Join("testdata", "transcripts", name+".txt")
 	data, err := os.ReadFile(file)
 	noError(t, err)
@@ -57,7 +59,7 @@ func replayTranscript(t *testing.T, name string) {
 			}
 		}
 	})
-	if *updateTranscripts {
+	if updating() {
 		noError(t, os.WriteFile(file, []byte(got.String()), 0o600))
 	} else if diff := cmp.Diff(want, got.String()); diff != "" {
 		t.Errorf("%s (-want +got):\n%s", file, diff)

@@ -18,7 +18,7 @@ import (
 	"sluice/tests/raw"
 )
 
-var updatePaths = flag.Bool("trace.update", false, "rewrite the expected paths in testdata")
+var update = flag.Bool("update", false, "rewrite the expected paths in testdata")
 
 // A pathStep is a step with everything that a user is shown of it.
 type pathStep struct {
@@ -77,7 +77,7 @@ func comparePaths(t *testing.T, scenario func(*testing.T, *pathLog)) {
 		got = l.String()
 	})
 	file := filepath.Join("testdata", strings.TrimPrefix(t.Name(), "Test")+".txt")
-	if *updatePaths {
+	if *update {
 		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
 			t.Fatal(err)
 		}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
-	"os/signal"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -22,13 +20,6 @@ import (
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
-
-// startSignalHandling starts the runtime's goroutine for signals, which must not start inside a bubble of fake time.
-func startSignalHandling() {
-	c := make(chan os.Signal, 1)
-	signal.Notify(c, os.Interrupt)
-	signal.Stop(c)
-}
 
 // dialing returns a context in which every connection leads to router A of the mesh.
 func dialing(t *testing.T, mesh *bubble.Mesh) context.Context {
@@ -66,7 +57,7 @@ func manageAt(t *testing.T, a *agenttest.Agent) func(line string) string {
 }
 
 func TestManageAnotherKindOfRouter(t *testing.T) {
-	startSignalHandling()
+	commandtest.StartSignalHandling()
 	synctest.Test(t, func(t *testing.T) {
 		manage := manageAt(t, &agenttest.Agent{NamesUnknown: true, Tables: map[string]*agenttest.Table{
 			"pet":      {Attributes: []string{"name", "identity", "colour"}, Rows: [][]any{{"cat", "1", []any{"a;b"}}, {nil, "2", "red"}}},
@@ -93,7 +84,7 @@ func TestManageAnotherKindOfRouter(t *testing.T) {
 }
 
 func TestRequestOfACustomOperation(t *testing.T) {
-	startSignalHandling()
+	commandtest.StartSignalHandling()
 	synctest.Test(t, func(t *testing.T) {
 		a := &agenttest.Agent{}
 		manage := manageAt(t, a)

@@ -213,6 +213,15 @@ func TestErrorAfterOnlyRejections(t *testing.T) {
 	}
 }
 
+func TestErrorAfterPresettledMessages(t *testing.T) {
+	s := &sending{template: &template{}, presettled: true, count: 3, reporter: &reporter{}, outstanding: newOutstanding(1)}
+	s.outcomes[outcomePresettled]++
+	const want = ". Sent before that: 1 message"
+	if err := s.verdict(t.Context(), &goamqp.ConnError{}); err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("got %v, want an error that ends in %q", err, want)
+	}
+}
+
 func TestRoundedSizesAndTimes(t *testing.T) {
 	got := []string{humanBytes(1023), humanBytes(3 << 29), humanBytes(2 << 40), shortTime(1234567 * time.Microsecond), humanTime(1234.567)}
 	if diff := cmp.Diff([]string{"1023 B", "1.5 GiB", "2.0 TiB", "1.23s", "1.2346ms"}, got); diff != "" {

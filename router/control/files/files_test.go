@@ -21,15 +21,6 @@ func pipe(t *testing.T) string {
 	return path
 }
 
-func file(t *testing.T, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
 // What has no end, or nobody who writes to it, is not read.
 func TestRead(t *testing.T) {
 	path := file(t, "12345")

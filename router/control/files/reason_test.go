@@ -9,12 +9,19 @@ import (
 	"testing"
 )
 
-func TestReasonIsASentence(t *testing.T) {
-	dir := t.TempDir()
-	path := filepath.Join(dir, "file")
-	if err := os.WriteFile(path, []byte("four"), 0o600); err != nil {
+// file returns the path of a temporary file that contains text.
+func file(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	return path
+}
+
+func TestReasonIsASentence(t *testing.T) {
+	path := file(t, "four")
+	dir := filepath.Dir(path)
 	_, tooLong := Read(path, 3)
 	for _, c := range []struct {
 		err  error

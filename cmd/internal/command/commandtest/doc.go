@@ -1,2 +1,2 @@
-// Package commandtest parses command lines for the tests of the commands.
+// Package commandtest has the helpers that the tests of several commands share.
 package commandtest

@@ -35,7 +35,6 @@ const (
 // An heir is the part of a Hop that carries one offer of jobs.
 type heir struct {
 	checksTenant bool
-	takesLarge   bool
 	number       handover // without a kind
 	taken        atomic.Int32
 	outlet       *Outlet // set by NewHopOutlet
@@ -53,7 +52,6 @@ func (w *Way) NewHeir(number int, checkTenant bool) *Hop {
 	h.heir = &heir{checksTenant: checkTenant}
 	if w.peer.ChecksTenants {
 		h.heir.number = handover(number << handoverKindBits)
-		h.heir.takesLarge = true // the same release has introduced both
 	}
 	h.ways.Store(&[]*Way{w}) // no address waits for this hop, so the way need not know it
 	return h
@@ -155,5 +153,6 @@ func (j job) CanHandOver() bool {
 
 // CanHandOverTo is CanHandOver for the neighbour behind heir, a hop from NewHeir.
 func (j job) CanHandOverTo(heir *Hop) bool {
-	return j.CanHandOver() && (heir.heir.takesLarge || !j.d.Streamed())
+	takesLarge := heir.Ways()[0].peer.ChecksTenants // the same release has introduced both
+	return j.CanHandOver() && (takesLarge || !j.d.Streamed())
 }

@@ -13,13 +13,17 @@ func (a *Address) GatherRule([]byte, byte) links.GatherRule {
 
 // GatherRule implements links.Gatherer.
 func (n *Anonymous) GatherRule(to []byte, phase byte) (rule links.GatherRule) {
-	if a := n.lookUpExisting(to, phase); a != nil && !a.unlinked() {
-		rule = a.GatherRule(to, phase)
-	}
-	if n.Treatment != nil { // the lookup finds no address without links, and an edge router's lookup may lead to the uplink
+	a := n.lookUpExisting(to, phase)
+	linked := a != nil && !a.unlinked()
+	switch {
+	case n.Treatment != nil: // the lookup finds no address without links, and an edge router's lookup may lead to the uplink
 		t := n.Treatment(string(to))
-		rule.Bytes = t.WholeBytes
-		rule.StallTimeout = t.StallTimeout
+		rule = links.GatherRule{Bytes: t.WholeBytes, StallTimeout: t.StallTimeout}
+		if linked {
+			rule.Key = a.Key
+		}
+	case linked:
+		rule = a.GatherRule(to, phase)
 	}
 	return rule
 }

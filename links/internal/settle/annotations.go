@@ -156,19 +156,16 @@ func cutEntry(outcome messaging.DeliveryState, key string) (rest messaging.Deliv
 	}
 	f, entries, items := annotationsOf(outcome)
 	symbol := encoding.AppendSymbol(nil, key)
-	for at := 0; at < len(entries); {
-		middle := encoding.ValueEnd(entries, at, len(entries))
-		end := encoding.ValueEnd(entries, middle, len(entries))
-		if end < 0 {
-			break
-		}
-		if bytes.Equal(entries[at:middle], symbol) {
+	at := 0
+	for entry, keyLength := range eachEntry(entries) {
+		end := at + len(entry)
+		if bytes.Equal(entry[:keyLength], symbol) {
 			var others []byte
 			if items > 2 {
 				b, mark := encoding.BeginMap(nil)
 				others = encoding.EndMap(append(append(b, entries[:at]...), entries[end:]...), mark, items-2)
 			}
-			return messaging.Modified(f.DeliveryFailed, f.UndeliverableHere, others), entries[middle:end]
+			return messaging.Modified(f.DeliveryFailed, f.UndeliverableHere, others), entry[keyLength:]
 		}
 		at = end
 	}

@@ -22,7 +22,6 @@ import (
 	"sluice/router/control/files"
 	"sluice/router/control/internal/meshdir"
 	"sluice/router/control/tlsprofile"
-	"sluice/router/internal/base/platform"
 )
 
 // A Dir is the directory that holds a site's files. Writers lock it.
@@ -98,7 +97,7 @@ func (d Dir) checkVersion() error {
 
 // claim creates and locks d. Files in it must be from an earlier init or join, which is then resumed.
 func (d Dir) claim() (unlock func(), err error) {
-	if err := platform.MkdirPrivate(string(d)); err != nil {
+	if err := files.MkdirPrivate(string(d)); err != nil {
 		return nil, err
 	}
 	if unlock, err = files.Lock(string(d)); err != nil {

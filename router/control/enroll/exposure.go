@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"sluice/router/control/files"
 	"sluice/router/internal/base/platform"
 )
 
@@ -24,7 +25,7 @@ func (d Dir) Warnings() (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("%s is read-only for this user, so certificates cannot be renewed, and revocations and "+
 			"the mesh's configuration are forgotten at a restart; make it writable, or copy it to a persistent volume", d))
 	}
-	if platform.Perm(string(d), info)&othersWrite != 0 {
+	if files.Perm(string(d), info)&othersWrite != 0 {
 		warnings = append(warnings, fmt.Sprintf("every user of this machine can put files into %s; %s", d, platform.PrivateDirRemedy))
 	}
 	var readable, writable []string
@@ -34,9 +35,9 @@ func (d Dir) Warnings() (warnings []string) {
 		file, err := os.Stat(path) // a mounted secret is a symbolic link
 		switch {
 		case err != nil || !file.Mode().IsRegular():
-		case platform.Perm(path, file)&othersWrite != 0 && slices.Contains(siteFiles, e.Name()):
+		case files.Perm(path, file)&othersWrite != 0 && slices.Contains(siteFiles, e.Name()):
 			writable = append(writable, e.Name())
-		case platform.Perm(path, file)&othersRead != 0 && isSecret(e.Name()):
+		case files.Perm(path, file)&othersRead != 0 && isSecret(e.Name()):
 			readable = append(readable, e.Name())
 		}
 	}

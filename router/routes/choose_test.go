@@ -48,9 +48,12 @@ func routersTable(d Direction, text string, ways map[string][]*transport.Conn, r
 func TestChoose_SkipsUnreachableRouter(t *testing.T) {
 	toC := new(transport.Conn)
 	table := routersTable(In, "q", map[string][]*transport.Conn{"C": {toC}}, "B", "C")
-	to, conn, _, _, _ := table.choose(new(Client), Attach{Attach: amqptest.Sending("link", 0, "q"), Endpoint: newPeer("client").endpoint}, In, "q")
+	to, conn, route, _, _ := table.choose(new(Client), Attach{Attach: amqptest.Sending("link", 0, "q"), Endpoint: newPeer("client").endpoint}, In, "q")
 	if to.router != "C" || conn != toC {
 		t.Errorf("got router %q, want C", to.router)
+	}
+	if route.String() != "q" {
+		t.Errorf("got the route %q, want q", route)
 	}
 }
 

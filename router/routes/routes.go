@@ -84,6 +84,7 @@ type place struct {
 	there  []destination
 	turn   int
 
+	pattern   address.Pattern
 	announced bool // some destination here may serve it
 }
 
@@ -215,7 +216,7 @@ func (t *Table) Active(r *Route) bool {
 func (t *Table) place(d Direction, pattern address.Pattern, key string) *place {
 	p, ok := t.trees[d].Get(pattern)
 	if !ok {
-		p = &place{key: key}
+		p = &place{key: key, pattern: pattern}
 		t.trees[d].Insert(pattern, p)
 		t.any.Store(true)
 		t.changed(d, pattern, true)

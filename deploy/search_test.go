@@ -13,6 +13,7 @@ func TestSearchPutsTheBestFirst(t *testing.T) {
 		"work-queues.md#retries-and-poison-messages":    {"poison", "What is a poison message?", "retry", "requeue"},
 		"work-queues.md#dead-letters":                   {"DLQ", "dead-letter"},
 		"work-queues.md#a-single-active-worker":         {"standby", "hot standby", "single active consumer"},
+		"work-queues.md#emptying-a-queue-purge":         {"purge", "purge a queue", "empty a queue"},
 		"delivery.md#time-to-live":                      {"ttl"},
 		"flow-control.md#backpressure":                  {"backpressure"},
 		"subscriptions.md#wildcards":                    {"wildcard"},

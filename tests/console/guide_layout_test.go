@@ -12,8 +12,8 @@ func TestGuideSections(t *testing.T) {
 	b := browser.Open(t, page(harness.Start(t, harness.Listeners("authenticatePeer: no")))+"#/guide/work-queues")
 	b.WaitFor("Work queues\nWhen a job is accepted\nQueues without a worker")
 	checkFit(t, b, "guide-sections")
-	b.Click("Stopping a router")
-	const inSight = "document.getElementById('stopping-a-router')?.getBoundingClientRect().top < innerHeight"
+	b.Click("A single active worker")
+	const inSight = "document.getElementById('a-single-active-worker')?.getBoundingClientRect().top < innerHeight"
 	if !harness.Eventually(browser.Patience, func() bool { return browser.Evaluate[bool](b, inSight) }) {
 		t.Error("the link does not lead to its section")
 	}

@@ -131,8 +131,9 @@ func TestCloseInterruptsPacedWrite(t *testing.T) {
 		go func() { done <- writeBurst(w) }()
 		synctest.Wait()
 		w.abort()
-		if <-done; time.Since(start) > 0 {
-			t.Errorf("the write ended after %v", time.Since(start))
+		err := <-done
+		if time.Since(start) > 0 {
+			t.Errorf("the write ended after %v with %v", time.Since(start), err)
 		}
 	})
 }

@@ -127,7 +127,7 @@ func olderRouter(t *testing.T, tables map[string]*agenttest.Table) *command.Agen
 	t.Cleanup(func() {
 		agents.Close()
 		stop()
-		<-done
+		t.Log("the agent has stopped:", <-done)
 	})
 	return agents
 }

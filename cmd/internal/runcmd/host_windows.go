@@ -124,13 +124,19 @@ func (s *service) Execute(_ []string, requests <-chan svc.ChangeRequest, states 
 	}
 }
 
-// Write implements io.Writer. Each write becomes an event.
+// ReadsJournalPrefixes makes package logging mark each line with its level.
+func (s *service) ReadsJournalPrefixes() {}
+
+// Write implements io.Writer. Consecutive lines of one level become an event.
 func (s *service) Write(text []byte) (int, error) {
 	if s.events == nil {
 		return 0, errors.New("the event log is not available")
 	}
-	if err := s.events.Info(eventID, strings.TrimSpace(string(text))); err != nil {
-		return 0, err
+	report := [...]func(uint32, string) error{eventInfo: s.events.Info, eventWarning: s.events.Warning, eventError: s.events.Error}
+	for _, e := range splitEvents(string(text)) {
+		if err := report[e.level](eventID, strings.TrimSpace(e.text)); err != nil {
+			return 0, err
+		}
 	}
 	return len(text), nil
 }

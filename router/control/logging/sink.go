@@ -57,7 +57,7 @@ type sink struct {
 	// Of the goroutine.
 	text    bytes.Buffer // what console writes to
 	console io.Writer    // nil if lines are written as they are
-	journal bool         // out is systemd's journal
+	journal bool         // out takes the prefixes of systemd's journal
 	failed  bool         // the last write did not work
 }
 
@@ -97,10 +97,10 @@ func levelIn(line []byte) Level {
 // newSink returns a sink that writes to w. It runs before l is shared or with
 // l.mu held.
 func (l *Logs) newSink(w io.Writer, file io.Closer, color bool) *sink {
-	s := &sink{logs: l, out: w, file: file, spare: l.sinks["stderr"], journal: isJournal(w)}
+	s := &sink{logs: l, out: w, file: file, spare: l.sinks["stderr"], journal: takesPrefixes(w)}
 	switch {
 	case l.opts.Format != Console:
-	case s.journal && l.opts.TimeFormat == "":
+	case isJournal(w) && l.opts.TimeFormat == "":
 		s.console = console(&s.text, false, zerolog.TimestampFieldName) // the journal has its own time
 	default:
 		s.console = console(&s.text, color)

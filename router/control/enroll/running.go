@@ -16,7 +16,7 @@ func lockShared(path string) (unlock func()) {
 	if err != nil {
 		return nil
 	}
-	return func() { _ = f.Close() }
+	return func() { platform.CloseLocked(f) }
 }
 
 // mayBeLocked reports whether a process may hold a lock on the file. It is false only if the file is certainly unlocked or
@@ -24,7 +24,7 @@ func lockShared(path string) (unlock func()) {
 func mayBeLocked(path string) bool {
 	f, err := tryLock(path, platform.TryExclusive)
 	if err == nil {
-		_ = f.Close()
+		platform.CloseLocked(f)
 	}
 	return err != nil && !errors.Is(err, fs.ErrNotExist)
 }

@@ -17,7 +17,7 @@ func Lock(dir string) (unlock func(), err error) {
 		_ = f.Close()
 		return nil, err
 	}
-	return func() { _ = f.Close() }, nil
+	return func() { platform.CloseLocked(f) }, nil
 }
 
 // TryLock takes an exclusive lock on f until f is closed, and fails at once if the file is locked.

@@ -20,3 +20,10 @@ func Lock(f *os.File, mode LockMode) error {
 	}
 	return nil
 }
+
+// CloseLocked closes a file that [Lock] has locked, and releases the lock at once. Windows can take some time to release the
+// locks of a file that is merely closed.
+func CloseLocked(f *os.File) {
+	unlock(f)
+	_ = f.Close() // nothing is written through a lock
+}

@@ -20,3 +20,6 @@ func lock(f *os.File, mode LockMode) error {
 		}
 	}
 }
+
+// unlock has nothing to do: closing the file releases its lock at once.
+func unlock(*os.File) {}

@@ -41,7 +41,7 @@ func TestLockConflicts(t *testing.T) {
 			if err := Lock(second, c.second); (err == nil) != c.granted {
 				t.Fatalf("the second lock: %v", err)
 			}
-			_ = first.Close()
+			CloseLocked(first)
 			if err := Lock(open(), TryShared); err != nil {
 				t.Errorf("after the first file was closed: %v", err)
 			}

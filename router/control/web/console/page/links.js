@@ -28,6 +28,7 @@ export async function loadLinks(page, rates, only = {}) {
     return [links.length ? await m.query(router, "connection", CONNECTION, { where: theirs }) : [], links];
   });
   rates.look();
+  const stuck = new Set(page.reports.filter((p) => p.kind === "stuck-receiver").map((p) => p.connection));
   const all = Object.assign([], { omitted: 0 });
   for (const { router, result } of answers) {
     if (!result) continue;
@@ -44,7 +45,7 @@ export async function loadLinks(page, rates, only = {}) {
       if (only.connection ? only.connection !== connection : betweenRouters(c) || (address == null && l.owningAddr)) continue;
       const subscribes = l.linkDir === "out" && only.patterns?.includes(address);
       if (only.address ? only.address !== address && !subscribes : !only.connection && peerKind(c) === "monitor") continue;
-      const key = `${router.id}/${l.identity}`, { bad, words } = withRole(l, condition(l));
+      const key = `${router.id}/${l.identity}`, { bad, words } = withRole(l, condition(l, stuck.has(connection)));
       all.push({
         ...l, key, router, address, connection, broker: c.role === "route-container", client: c, sends: l.linkDir === "in",
         failures: failureText({ rejected: l.rejectedCount, released: l.releasedCount, modified: l.modifiedCount }, number),
@@ -81,8 +82,15 @@ const STREAM = {
   "order": () => "agreement on its order",
 };
 
-/** Says in words how a link is. Bad is 2 if somebody has to look at it, 1 if it waits. */
-function condition(l) {
+/** A receiver that has taken or settled a message within this many seconds is busy, although it has no credit. */
+const BUSY_SECONDS = 10;
+
+/**
+ * Says in words how a link is. Bad is 2 if somebody has to look at it, 1 if it waits.
+ * @param {import("./types.js").Entity} l
+ * @param {boolean} stuck The router reports the link's connection as a stuck receiver. Only it knows how long a job may take.
+ */
+function condition(l, stuck) {
   if (l.deliveryCount == null) return { bad: 0, words: "carries the routers' own messages" };
   const since = l.waitsSeconds ? ` for ${duration(l.waitsSeconds)}` : "";
   const waits = l.waitsSeconds ? `has waited ${duration(l.waitsSeconds)} for` : "waits for";
@@ -98,12 +106,16 @@ function condition(l) {
     }
     return { bad: 0, words: l.creditAvailable ? `may send ${many(l.creditAvailable, "message")}` : "has no credit at the moment" };
   }
-  const has = l.unsettledCount;
+  const has = l.unsettledCount, bad = stuck ? 2 : 1;
   if (l.waitsFor === "outcome") {
-    return { bad: 2, words: `has ${many(has, "message")} and has not settled ${has === 1 ? "it" : "them"} for ${duration(l.waitsSeconds)}` };
+    return { bad, words: `has ${many(has, "message")} and has not settled ${has === 1 ? "it" : "them"} for ${duration(l.waitsSeconds)}` };
   }
-  if (l.waitsFor === "credit") return { bad: 2, words: `has given no credit${since}, but messages wait for it` };
+  if (l.waitsFor === "credit" && !stuck && (l.waitsSeconds ?? 0) < BUSY_SECONDS) {
+    return { bad: 0, words: has ? `is busy with ${many(has, "message")}` : "is busy" };
+  }
+  if (l.waitsFor === "credit") return { bad, words: `has given no credit${since}, but messages wait for it` };
   if (l.waitsFor) return { bad: 1, words: `has read too slowly${since}` };
   if (l.creditAvailable) return { bad: 0, words: `is ready for ${many(l.creditAvailable, "message")}` };
-  return { bad: 0, words: has ? `works on ${many(has, "message")}` : "gives no credit" };
+  if (has) return { bad: 0, words: `works on ${many(has, "message")}` };
+  return { bad: stuck ? 2 : 0, words: "gives no credit" };
 }

@@ -58,13 +58,60 @@ const LOSS_SECONDS = 30;
 export const countOf = (p) => Number(/^(\d+) more of kind /.exec(p.heading)?.[1] ?? 1);
 
 /**
- * Keeps the first of many problems with one cause, and then with one kind. Its attribute "folded" has the others.
+ * The routers that report the cause of a problem.
+ * @param {import("./types.js").Entity} p
+ * @param {import("./types.js").Entity[]} reports
+ * @returns {Set<string>}
+ */
+export const reportersOf = (p, reports) => new Set([p, ...(cause(p) == null ? [] : reports.filter((q) => cause(q) === cause(p)))].map((q) => q.router.id));
+
+/**
+ * Equal for problems that differ only in the router or the client.
+ * @param {import("./types.js").Entity} p
+ */
+const groupOf = (p) => cause(p) ?? `${p.kind} ${p.address ?? p.subject ?? p.heading}`;
+
+/**
+ * Reports whether a problem follows from another one at the same address.
+ * @param {import("./types.js").Entity} p
+ * @param {import("./types.js").Entity} root
+ */
+function followsFrom(p, root) {
+  if (p.address == null || p.address !== root.address) return false;
+  if (p.kind === "given-up-jobs") return ["stuck-receiver", "failing-messages", "no-receivers"].includes(root.kind);
+  if (root.kind !== "stuck-receiver") return false;
+  if (p.kind === "failing-messages") return p.connection != null && p.connection === root.connection;
+  return p.kind === "slow-subscriber" && p.heading.startsWith("Workers of "); // they do the stuck worker's share too
+}
+
+/**
+ * Returns the first problem of each cause. Its attribute "members" has all problems of that cause, and "effects" has the
+ * problems that follow from them.
+ * @param {import("./types.js").Entity[]} problems
+ * @returns {import("./types.js").Entity[]}
+ */
+function groupProblems(problems) {
+  const roots = problems.map((p) => problems.find((root) => followsFrom(p, root)));
+  /** @type {Map<string, import("./types.js").Entity>} */
+  const groups = new Map();
+  for (const p of problems.filter((_, i) => !roots[i])) {
+    if (!groups.has(groupOf(p))) groups.set(groupOf(p), { ...p, members: [], effects: [], folded: [] });
+    groups.get(groupOf(p))?.members.push(p);
+  }
+  roots.forEach((root, i) => {
+    if (root) groups.get(groupOf(roots[problems.indexOf(root)] ?? root))?.effects.push(problems[i]);
+  });
+  return [...groups.values()];
+}
+
+/**
+ * Returns an entry for each card. Of many causes that follow a lost router or have one kind, it keeps only the first, whose
+ * attribute "folded" has the others.
  * @param {import("./types.js").Entity[]} problems
  * @returns {import("./types.js").Entity[]}
  */
 export function foldProblems(problems) {
-  /** @type {import("./types.js").Entity[]} */
-  const all = problems.map((p) => ({ ...p, folded: [] }));
+  const all = groupProblems(problems);
   const lost = all.filter((p) => p.kind === "lost-router");
   const causes = foldInto(all, (p) => {
     const atSenders = p.kind === "no-receivers" || (p.kind === "failing-messages" && (p.cause || countOf(p) > 1));

@@ -219,3 +219,29 @@ func TestProblems_NoneForBusyWorkers(t *testing.T) {
 		}
 	})(t)
 }
+
+func TestProblems_HungWorkerWhileOthersKeepUp(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, jobQueues)
+		hung := r.Receiver("hung", "long", 1)
+		newAnonymousClient(t, r).submit(1, "long")
+		wait(1)
+		healthy := newTimedWorker(r, "long", 1, 0)
+		for range 370 {
+			wait(1)
+			healthy.step()
+		}
+		if healthy.done != 1 {
+			t.Fatalf("the healthy worker has done %d jobs, want 1", healthy.done)
+		}
+		wantProblems(t, "just after the timeout", r)
+		wait(35)
+		const want = `hung (pipe) asks for no more jobs from "long"; an earlier message has timed out there`
+		if list := r.Inside().Problems(); len(list) != 1 || list[0].Text != want {
+			t.Errorf("the problems are %+v, want %q", list, want)
+		}
+		hung.Write(peer.Flow(0, 1, 1))
+		wait(2)
+		wantProblems(t, "when it asks again", r)
+	})(t)
+}

@@ -48,6 +48,9 @@ type knownLink struct {
 	abortSize     int64 // the bytes of that message that had arrived
 	abortTimesOut bool  // the later messages have timed out, so none of them gets old enough to be stuck
 
+	timeouts    uint64    // deliveries that have timed out
+	silentSince time.Time // when the last one did, if the receiver has had no message and given no credit since; otherwise zero
+
 	tally    links.Outstanding
 	next     time.Time // since when the oldest message of tally is the next one to be answered
 	moved    uint64    // a sum of what the peer has got and answered, which grows as long as it does anything
@@ -131,6 +134,7 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 	k.in, k.address, k.other, k.unsent, k.tally = l.In, l.Key, l.Other, l.Unsent, tallies[k.link]
 	k.stream, k.unsettledLimit = l.Stream, l.UnsettledLimit
 	k.afterAbort, k.abortSize, k.abortTimesOut = l.StoppedAfterAbort(k.tally.Deliveries)
+	k.noteTimeouts(&l, now)
 	k.jobTime, k.rate = 0, link.Endpoint().SettleRate(clock.At(now))
 	if !k.in && k.tally.Oldest != 0 {
 		k.jobTime = jobTime(st.addressOf(k.key()))
@@ -188,8 +192,21 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 	default:
 		k.since = k.next
 	}
-	return k.waits == "" && k.stream.Cause == "" && k.tally.Deliveries == 0 && !k.abortTimesOut &&
+	return k.waits == "" && k.stream.Cause == "" && k.tally.Deliveries == 0 && !k.abortTimesOut && k.silentSince.IsZero() &&
 		l.Unsent == 0 && l.OutgoingBytes == 0 && l.MessageBytes == 0 && l.SessionBytes == 0
+}
+
+// noteTimeouts updates silentSince. It is called before k.granted is updated.
+func (k *knownLink) noteTimeouts(l *links.Status, now time.Time) {
+	switch {
+	case l.Credit > 0, k.tally.Deliveries > 0:
+		k.silentSince = time.Time{}
+	case l.Counters.TimedOut != k.timeouts:
+		k.silentSince = now
+	case l.Granted != k.granted:
+		k.silentSince = time.Time{}
+	}
+	k.timeouts = l.Counters.TimedOut
 }
 
 // blocked reports whether the link has had no credit for long. A receiver that fetches one message at a time has none

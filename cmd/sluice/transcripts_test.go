@@ -35,6 +35,7 @@ func TestTranscriptOfBench(t *testing.T)   { replayTranscript(t, "bench") }
 func TestTranscriptOfTap(t *testing.T)     { replayTranscript(t, "tap") }
 func TestTranscriptOfTrace(t *testing.T)   { replayTranscript(t, "trace") }
 func TestTranscriptOfManage(t *testing.T)  { replayTranscript(t, "manage") }
+func TestTranscriptOfQueues(t *testing.T)  { replayTranscript(t, "queues") }
 func TestTranscriptOfMesh(t *testing.T)    { replayTranscript(t, "mesh") }
 func TestTranscriptOfUsage(t *testing.T)   { replayTranscript(t, "usage") }
 
@@ -92,6 +93,14 @@ func newShellSession(t *testing.T) *shellSession {
 	return s
 }
 
+// transcriptQueues are the address sections after the step "queues".
+var transcriptQueues = []config.Address{
+	{Prefix: "tasks", WorkQueue: true, AcceptWhen: "queued", Retry: 5 * time.Minute, DeadLetterAddress: "failed"},
+	{Prefix: "tasks/plain"},
+	{Prefix: "failed", WorkQueue: true},
+	{Pattern: "ledger/*", SingleActive: true},
+}
+
 var shellWord = regexp.MustCompile(`'[^']*'|\S+`)
 
 // do runs one step and returns its output.
@@ -136,6 +145,10 @@ func (s *shellSession) do(step string) (output string) {
 		}
 		for _, r := range s.mesh.Routers() {
 			r.ReloadWith(rules...)
+		}
+	case "queues": // reloads all routers with more work queues
+		for _, r := range s.mesh.Routers() {
+			r.ReloadWith(transcriptQueues...)
 		}
 	case "reloads": // ROUTER applied|failed WHAT: the result of the router's next reloads
 		s.mesh.Router(args[0]).OnReloadRequest(func(bool) (router.Reloaded, config.Problems, error) {

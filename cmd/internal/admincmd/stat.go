@@ -37,6 +37,7 @@ func Stat() *cli.Command {
 			"Examples:\n" +
 			"   sluice stat                              # the router as a whole\n" +
 			"   sluice stat problems --all               # what is wrong at any router, and what to do\n" +
+			"   sluice stat queues                       # the jobs and workers of each work queue\n" +
 			"   sluice stat links --stuck                # which messages wait, how long, and for what\n" +
 			"   sluice stat connections --sort in --limit 10\n" +
 			"   sluice stat addresses 'orders.*' --watch 1\n" +
@@ -141,6 +142,7 @@ func statOptions(c *cli.Context) (o stat.Options, err error) {
 		Connect: command.ConnectWords(c),
 		Named:   c.Bool("all") || strings.Contains(strings.Join(slices.Concat(c.StringSlice("router"), c.StringSlice("edge")), ","), ","),
 	}
+	o.Named = o.Named && !v.Combined()
 	if len(args) == 2 {
 		if o.Filter != "" {
 			return o, command.Usagef("there are two patterns, %q and %q; use only one", o.Filter, args[1])
@@ -172,6 +174,10 @@ func statAction(c *cli.Context) error {
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	s := &statRun{Agents: a, routers: c.StringSlice("router"), edges: c.StringSlice("edge"), all: c.Bool("all"), stderr: c.App.ErrWriter}
+	if o.View.Combined() && len(s.routers)+len(s.edges) == 0 {
+		s.all = true
+	}
+	o.Scope = s
 	width, _, terminal := command.Screen(c.App.Writer)
 	if every := c.Generic("watch").(*interval).d; every > 0 {
 		w := &stat.Watch{Options: o, Interval: every, Out: c.App.Writer, Routers: s.find, Lost: s.lost, Note: s.note}
@@ -222,6 +228,9 @@ type statRun struct {
 	stderr         io.Writer
 	connected      bool // at least once
 }
+
+// WholeMesh implements stat.Options.Scope for the last result of find.
+func (s *statRun) WholeMesh() bool { return s.all && !s.incomplete }
 
 func (s *statRun) note(text string) {
 	fmt.Fprintf(s.stderr, "sluice: %s\n", management.Printable(text))

@@ -34,6 +34,7 @@ func (k kind) number() bool { return k != text && k != flagged && k != moment }
 type Column struct {
 	table.Column
 	label     string            // in lists; empty: the title
+	means     string            // for the legend; empty: see View.meaning
 	former    string            // an earlier title, which CSV keeps and options accept
 	display   func(*Record) any // replaces value in tables; nil: the same
 	sortOnly  bool              // never shown
@@ -150,6 +151,12 @@ var (
 
 // called gives the column a longer name for lists.
 func (c Column) called(label string) Column { c.label = label; return c }
+
+// meaning gives the column its text for the legend.
+func (c Column) meaning(text string) Column {
+	c.means = text
+	return c
+}
 
 // name is the name of the column in lists.
 func (c *Column) name() string { return cmp.Or(c.label, c.Title) }

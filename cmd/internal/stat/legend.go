@@ -1,6 +1,7 @@
 package stat
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -61,7 +62,7 @@ func (v *View) meaning(c *Column) string {
 			return a.Doc
 		}
 	}
-	return meanings[c.Title]
+	return cmp.Or(c.means, meanings[c.Title])
 }
 
 // legend says what the columns of a table or the rows of a list mean, without those that had no room, or whose name says all.

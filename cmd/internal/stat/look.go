@@ -36,6 +36,9 @@ type Options struct {
 	Width   int    // of the terminal; 0: lines may have any length
 	Named   bool   // each row says which router it is of
 	Connect string // options for the commands that are shown, so that they reach the same router
+
+	// Scope reports whether the routers that are being asked are all that the mesh lists. Nil means that they are not.
+	Scope interface{ WholeMesh() bool }
 }
 
 // A Format is how rows are written.
@@ -190,10 +193,13 @@ func (l *Look) noteLacking(v *View, sources []*source) {
 }
 
 // explain says what it means that a router knows nothing of a view.
-func (v *View) explain(err error) error {
+func (v *View) explain(err error) error { return unsupported(err, v.unknown) }
+
+// unsupported replaces the error of a router that does not know an entity type with text, unless that is empty.
+func unsupported(err error, text string) error {
 	var refused *management.StatusError
-	if v.unknown != "" && errors.As(err, &refused) && (refused.Code == 400 || refused.Code == 404 || refused.Code == 501) {
-		return &Unsupported{v.unknown}
+	if text != "" && errors.As(err, &refused) && (refused.Code == 400 || refused.Code == 404 || refused.Code == 501) {
+		return &Unsupported{text}
 	}
 	return err
 }
@@ -215,6 +221,11 @@ func (l *Look) of(s *source) error {
 
 // open asks all routers for their first page.
 func (l *Look) open(ctx context.Context, v *View, routers []Router) []*source {
+	if v.Combined() {
+		s := &source{next: func() (*management.Page, error, bool) { return nil, nil, false }, stop: func() {}}
+		s.first, s.err = v.combine(ctx, l, routers)
+		return []*source{s}
+	}
 	limit := 0
 	if l.Filter == "" && l.Sort == "" && v.keep == nil && (v.idle == nil || l.all()) && l.height == 0 {
 		if limit = l.Limit; !v.latest {
@@ -226,23 +237,33 @@ func (l *Look) open(ctx context.Context, v *View, routers []Router) []*source {
 		l.Notes = append(l.Notes, fmt.Sprintf("only the latest %d lines of each router are read; --router or --edge reads all of one", share))
 	}
 	sources := make([]*source, len(routers))
-	room := make(chan struct{}, atOnce)
-	var asking sync.WaitGroup
 	for i, r := range routers {
 		s := &source{Router: r}
 		s.next, s.stop = iter.Pull2(l.ask(ctx, v, r.Node, limit, max(firstRows/len(routers), 1)))
 		sources[i] = s
+	}
+	askEach(routers, func(i int) {
+		s := sources[i]
+		s.first, s.err, _ = s.next()
+		if s.first == nil && s.err == nil {
+			s.err = errors.New("BUG: a query without a page")
+		}
+	})
+	return sources
+}
+
+// askEach calls ask with the index of each router, for up to atOnce routers at a time, and waits for all calls.
+func askEach(routers []Router, ask func(i int)) {
+	room := make(chan struct{}, atOnce)
+	var asking sync.WaitGroup
+	for i := range routers {
 		room <- struct{}{}
 		asking.Go(func() {
 			defer func() { <-room }()
-			s.first, s.err, _ = s.next()
-			if s.first == nil && s.err == nil {
-				s.err = errors.New("BUG: a query without a page")
-			}
+			ask(i)
 		})
 	}
 	asking.Wait()
-	return sources
 }
 
 // columns are those that are shown; and the counters among those of the view.

@@ -163,7 +163,9 @@ func (p csvPrinter) flush() ([]string, error) {
 // one, the attributes that are not null, and the rates of counters.
 func object(r *Record, at string, counters []*Column, rates []any) []byte {
 	b := append([]byte(nil), '{')
-	b = member(b, "router", r.Router)
+	if r.Router != "" { // a combined row has none
+		b = member(b, "router", r.Router)
+	}
 	if at != "" {
 		b = member(b, "time", at)
 	}

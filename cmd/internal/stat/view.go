@@ -52,6 +52,8 @@ type View struct {
 
 	// pages asks for the rows, where that is not a plain query.
 	pages func(ctx context.Context, c management.Caller, limit int) iter.Seq2[*management.Page, error]
+	// combine asks the routers itself, and returns rows that belong to no single router.
+	combine func(ctx context.Context, l *Look, routers []Router) (*management.Page, error)
 	// complete adds what the router keeps elsewhere to a page. What it returns is
 	// kept for the next page of the same router.
 	complete func(ctx context.Context, c management.Caller, p *management.Page, kept any) any
@@ -68,7 +70,7 @@ func saying(text string) func(context.Context, Router) string {
 
 // Views are all that can be looked at, in the order of the help.
 var Views = []*View{
-	general, Problems, refusals, connections, links, addresses, traffic, subscriptions, nodes, edges, network, memory, logLines,
+	general, Problems, queues, refusals, connections, links, addresses, traffic, subscriptions, nodes, edges, network, memory, logLines,
 	config, listeners, connectors, configAddresses, linkRoutes, autoLinks, exchanges, bindings, sslProfiles, certificates, logModules,
 	policy, vhosts, vhostGroups, vhostStats,
 }
@@ -88,6 +90,9 @@ func Find(name string) (v *View, nearest string) {
 	}
 	return nil, schema.Nearest(name, also)
 }
+
+// Combined reports whether the rows are totals of several routers. Such a view asks the whole mesh by default.
+func (v *View) Combined() bool { return v.combine != nil }
 
 // Parts are the views that this one is made of: at least itself.
 func (v *View) Parts() []*View {

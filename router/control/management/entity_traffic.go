@@ -1,6 +1,9 @@
 package management
 
 import (
+	"time"
+
+	"sluice/amqp/clock"
 	"sluice/amqp/encoding"
 	"sluice/links"
 	"sluice/router/internal/base/traffic"
@@ -66,6 +69,23 @@ var trafficGetters = getters[traffic.Address]{
 
 	"paused":            pausedJobs,
 	"workQueueSettings": workQueueSettings,
+	"retrying":          retryingJobs,
+	"oldestJobSeconds":  oldestJobSeconds,
+	"deadLetters":       func(a *traffic.Address) any { return a.DeadLetters },
+}
+
+func retryingJobs(a *traffic.Address) any {
+	if w := traffic.WorkQueueOf(a); w != nil {
+		return uint32(w.Retrying)
+	}
+	return uint32(0)
+}
+
+func oldestJobSeconds(a *traffic.Address) any {
+	if w := traffic.WorkQueueOf(a); w != nil && w.Oldest != 0 {
+		return uint32(max(time.Since(clock.Time(w.Oldest)), 0).Seconds())
+	}
+	return nil
 }
 
 func pausedJobs(a *traffic.Address) any {

@@ -50,6 +50,7 @@ type Address struct {
 
 	Balance     links.BalanceCounts
 	LastFailure *links.Failure // of a receiver here; nil for none
+	DeadLetters uint64         // jobs that this router has moved from the address to a dead-letter address
 	workQueue   *WorkQueue     // unexported, because public signatures lead to Address
 }
 
@@ -59,13 +60,22 @@ func WorkQueueOf(a *Address) *WorkQueue { return a.workQueue }
 // SetWorkQueue sets the result of [WorkQueueOf].
 func SetWorkQueue(a *Address, w *WorkQueue) { a.workQueue = w }
 
-// A WorkQueue has the settings of a work queue at one router, and the number of its paused jobs.
+// A WorkQueue has the settings of a work queue at one router, and figures about its jobs there.
 type WorkQueue struct {
-	Paused                     int // waiting jobs that all workers have failed, and that are not yet due for a retry
+	Paused                     int   // waiting jobs that all workers have failed, and that are not yet due for a retry
+	Retrying                   int   // waiting jobs that have failed, including the paused ones
+	Oldest                     int64 // when the oldest known job arrived, by clock.Now; 0 if there is none
 	Retry, UnsettledTimeout    time.Duration
 	DeadLetter                 string // the dead-letter address, with the prefix of the queue's tenant
 	AcceptQueued, SingleActive bool
 	DeadLettersWait            bool // jobs have been given up, and wait for room at the dead-letter address
+}
+
+// NoteArrival includes a job in Oldest.
+func (w *WorkQueue) NoteArrival(arrived int64) {
+	if w.Oldest == 0 || arrived < w.Oldest {
+		w.Oldest = arrived
+	}
 }
 
 const (

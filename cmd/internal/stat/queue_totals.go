@@ -1,0 +1,295 @@
+package stat
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"sluice/cmd/internal/management"
+	"sluice/router/address"
+	"sluice/router/control/measure"
+	"sluice/router/control/schema"
+)
+
+// This file adds up the entities "traffic" of several routers to one row for each work queue. Each of their figures counts
+// a job or a worker at one router only: a waiting job where it is queued, a job in progress at its worker's router, and a
+// job under way at its sender's router.
+
+// queueAttributes are the keys of a row, in the order of addressTotal.row.
+var queueAttributes = []string{
+	"address", "waiting", "inProgress", "retrying", "workers", "oldestSeconds", "deadLetters", "deadLetterAddress", "complete",
+}
+
+// trafficQuery reads the figures of a router's addresses.
+var trafficQuery = management.Query{Type: schema.Prefix + "traffic", Wanted: []string{
+	"address", "dynamic", "linkRouted", "workQueueSettings", "receivers", "brokerReceivers", "waiting", "unsettled", "underWay",
+	"paused", "retrying", "oldestJobSeconds", "deadLetters", "rejected", "expired",
+}}
+
+// sectionQuery reads the address sections of a router's configuration.
+var sectionQuery = management.Query{
+	Type: schema.Prefix + "router.config.address", Wanted: []string{"prefix", "pattern", "workQueue", "singleActive", "deadLetterAddress"},
+}
+
+// absenceQuery reads the problems that name a router which has dropped out of the mesh.
+var absenceQuery = management.Query{Type: schema.Prefix + "problem", Wanted: []string{"kind", "subject"}}
+
+// An addressTotal is the sum of one address over all routers. It is also kept for an address that is no work queue, because
+// a later router may say that it is one.
+type addressTotal struct {
+	isQueue                                        bool
+	deadLetterAddress                              string
+	queued, retrying, unsettled, underWay, workers int64 // queued includes retrying
+	oldestSeconds, deadLetters                     int64
+	oldestUnreported, deadLettersUnreported        bool
+	heldAtOlder                                    bool // a worker at a router of an older release has a job, whose age only its sender's router reports
+}
+
+// A section is an address section of a router's configuration.
+type section struct {
+	name, deadLetterAddress string // name is the prefix or the pattern
+	pattern                 address.Pattern
+	isQueue                 bool
+}
+
+// A queueReport is the answer of one router.
+type queueReport struct {
+	traffic  []Record
+	sections []section
+	absent   []string // IDs of the routers that it misses
+	older    bool     // it lacks the attributes retrying, oldestJobSeconds and deadLetters
+}
+
+// queueTotals collects the reports of all routers.
+type queueTotals struct {
+	addresses map[string]*addressTotal
+	sections  map[address.Pattern]section // of work queues
+	used      map[address.Pattern]bool    // the sections that apply to a listed address
+	absent    map[string]bool
+	older     []string // router IDs
+}
+
+// combineQueues returns one row for each work queue. It fails only if no router has answered.
+func combineQueues(ctx context.Context, l *Look, routers []Router) (*management.Page, error) {
+	whole := l.Scope != nil && l.Scope.WholeMesh()
+	totals, failed := askForQueues(ctx, routers, whole)
+	var answered []string
+	for i, r := range routers {
+		delete(totals.absent, r.ID)
+		if failed[i] == nil {
+			answered = append(answered, r.ID)
+		}
+	}
+	if len(answered) == 0 {
+		return nil, failed[0]
+	}
+	for i, err := range failed {
+		if err != nil {
+			l.Failed = append(l.Failed, l.of(&source{Router: routers[i], err: err}))
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(totals.absent)) {
+		l.Failed = append(l.Failed, fmt.Errorf("router %s cannot be reached; see \"sluice stat problems --all\"", id))
+	}
+	complete := whole && len(l.Failed) == 0
+	page := totals.page(complete)
+	switch {
+	case !complete:
+		l.Notes = append(l.Notes, "only the queues, jobs and workers at "+routerList(answered)+" are counted")
+	case len(page.Rows) == 0:
+		l.Notes = append(l.Notes, "no address is a work queue; \"sluice guide work-queues\" shows how to configure one, "+
+			"and \"sluice stat traffic --all\" shows the other addresses")
+	}
+	if len(totals.older) > 0 && len(page.Rows) > 0 {
+		slices.Sort(totals.older)
+		l.Notes = append(l.Notes, "an older release runs at "+routerList(totals.older)+
+			": it reports neither the age of its jobs nor their dead letters, and may count retrying jobs as waiting")
+	}
+	return page, nil
+}
+
+// routerList names the first few of several routers.
+func routerList(ids []string) string {
+	const maxNamed = 5
+	switch {
+	case len(ids) == 1:
+		return "router " + ids[0]
+	case len(ids) > maxNamed:
+		return fmt.Sprintf("routers %s and %d more", strings.Join(ids[:maxNamed], ", "), len(ids)-maxNamed)
+	}
+	return "routers " + strings.Join(ids, ", ")
+}
+
+// askForQueues asks all routers at the same time. It returns the error of each, and leaves those that fail out of the totals.
+func askForQueues(ctx context.Context, routers []Router, findAbsent bool) (*queueTotals, []error) {
+	totals := &queueTotals{
+		addresses: make(map[string]*addressTotal), sections: make(map[address.Pattern]section),
+		used: make(map[address.Pattern]bool), absent: make(map[string]bool),
+	}
+	failed := make([]error, len(routers))
+	var mu sync.Mutex // guards totals
+	askEach(routers, func(i int) {
+		report, err := readQueues(ctx, routers[i], findAbsent)
+		if err != nil {
+			failed[i] = unsupported(err, "this router does not report its work queues")
+			return
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		totals.add(routers[i].ID, report)
+	})
+	return totals, failed
+}
+
+func readQueues(ctx context.Context, r Router, findAbsent bool) (*queueReport, error) {
+	traffic, attributes, err := readAll(ctx, r, trafficQuery)
+	if err != nil {
+		return nil, err
+	}
+	report := &queueReport{traffic: traffic, older: !slices.Contains(attributes, "retrying")}
+	sections, _, err := readAll(ctx, r, sectionQuery)
+	if err != nil {
+		return nil, err
+	}
+	for i := range sections {
+		report.sections = append(report.sections, sectionOf(&sections[i]))
+	}
+	if !findAbsent {
+		return report, nil
+	}
+	problems, _, err := readAll(ctx, r, absenceQuery)
+	for _, p := range problems {
+		if kind := measure.ProblemKind(p.text("kind")); kind == measure.LostRouter || kind == measure.UnreachableSite {
+			report.absent = append(report.absent, p.text("subject"))
+		}
+	}
+	return report, err
+}
+
+// readAll returns the rows of all pages of a query, and the attributes of the first page.
+func readAll(ctx context.Context, r Router, q management.Query) (rows []Record, attributes []string, err error) {
+	for page, err := range q.Run(ctx, r.Node) {
+		if err != nil {
+			return nil, nil, err
+		}
+		if attributes == nil {
+			attributes = page.Attributes
+		}
+		rows = append(rows, records(r.ID, page)...)
+	}
+	return rows, attributes, nil
+}
+
+// sectionOf returns a section with a zero pattern, which matches nothing, if the router's pattern is not valid.
+func sectionOf(r *Record) section {
+	s := section{name: r.text("pattern"), deadLetterAddress: r.text("deadLetterAddress"), isQueue: r.yes("workQueue") || r.yes("singleActive")}
+	parse := address.ParsePattern
+	if s.name == "" {
+		s.name = r.text("prefix")
+		parse = address.ParsePrefix
+	}
+	s.pattern, _ = parse(s.name)
+	return s
+}
+
+func (t *queueTotals) add(router string, report *queueReport) {
+	if report.older {
+		t.older = append(t.older, router)
+	}
+	for _, id := range report.absent {
+		t.absent[id] = true
+	}
+	var sections address.Tree[section]
+	for _, s := range report.sections {
+		if s.pattern.IsZero() {
+			continue
+		}
+		sections.Insert(s.pattern, s)
+		if s.isQueue {
+			t.sections[s.pattern] = s
+		}
+	}
+	for i := range report.traffic {
+		r := &report.traffic[i]
+		name := r.text("address")
+		if r.yes("dynamic") || r.yes("linkRouted") || name == "(other addresses)" || name == "(other topics)" {
+			continue
+		}
+		total := t.addresses[name]
+		if total == nil {
+			total = new(addressTotal)
+			t.addresses[name] = total
+		}
+		total.addFigures(r, report.older)
+		// A router keeps the counters of a queue for a while after its last use, but reports no settings with them.
+		s, _ := sections.Match(name)
+		if settings, ok := management.Plain(r.get("workQueueSettings")).(map[string]any); ok {
+			s.isQueue = true
+			s.deadLetterAddress, _ = settings["deadLetterAddress"].(string)
+			total.deadLetterAddress = cmp.Or(s.deadLetterAddress, total.deadLetterAddress)
+		}
+		if s.isQueue {
+			total.isQueue = true
+			total.deadLetterAddress = cmp.Or(total.deadLetterAddress, s.deadLetterAddress)
+			t.used[s.pattern] = true
+		}
+	}
+}
+
+// addFigures adds the row of one router.
+func (t *addressTotal) addFigures(r *Record, older bool) {
+	figure := func(name string) int64 {
+		n, _ := r.number(name)
+		return int64(n)
+	}
+	t.queued += figure("waiting")
+	t.retrying += max(figure("retrying"), figure("paused"))
+	t.unsettled += figure("unsettled")
+	t.underWay += figure("underWay")
+	t.workers += figure("receivers") + figure("brokerReceivers")
+	t.deadLetters += figure("deadLetters")
+	t.oldestSeconds = max(t.oldestSeconds, figure("oldestJobSeconds"))
+	if older {
+		t.heldAtOlder = t.heldAtOlder || figure("unsettled") > 0
+		t.oldestUnreported = t.oldestUnreported || figure("waiting")+figure("underWay") > 0
+		t.deadLettersUnreported = t.deadLettersUnreported || figure("rejected")+figure("expired") > 0
+	}
+}
+
+// page returns the rows of the queues in use, and an empty row for each other section that configures queues.
+func (t *queueTotals) page(complete bool) *management.Page {
+	maps.DeleteFunc(t.addresses, func(_ string, total *addressTotal) bool { return !total.isQueue })
+	for pattern, s := range t.sections {
+		if !t.used[pattern] && t.addresses[s.name] == nil {
+			t.addresses[s.name] = &addressTotal{deadLetterAddress: s.deadLetterAddress}
+		}
+	}
+	page := &management.Page{Attributes: queueAttributes}
+	for _, name := range slices.Sorted(maps.Keys(t.addresses)) {
+		page.Rows = append(page.Rows, t.addresses[name].row(name, complete))
+	}
+	return page
+}
+
+// row returns the values of queueAttributes. A value is nil if it does not apply or is not known.
+func (t *addressTotal) row(name string, complete bool) []any {
+	queued := t.queued
+	if complete { // the other jobs under way are in transit; with a router missing, its workers might have them
+		queued = max(queued, t.underWay-t.unsettled)
+	}
+	var oldest, deadLetters, deadLetterAddress any
+	if queued+t.unsettled > 0 && !t.oldestUnreported && (complete || !t.heldAtOlder) {
+		oldest = t.oldestSeconds
+	}
+	if !t.deadLettersUnreported || t.deadLetterAddress == "" {
+		deadLetters = t.deadLetters
+	}
+	if t.deadLetterAddress != "" {
+		deadLetterAddress = t.deadLetterAddress
+	}
+	return []any{name, max(queued-t.retrying, 0), t.unsettled, t.retrying, t.workers, oldest, deadLetters, deadLetterAddress, complete}
+}

@@ -2,6 +2,7 @@ package router_test
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/control/oauth"
+	"sluice/router/forward"
 )
 
 // baseConfig returns a configuration for a test to change. No test lets its router run, so the connector never dials.
@@ -28,7 +30,7 @@ binding: {exchangeName: x, nextHopAddress: bound}
 
 func addVhost(c *config.Config, change func(*config.Vhost, *config.Group)) {
 	v := config.Vhost{Hostname: "$default", MaxConnections: 9, PerUser: 9, PerHost: 9}
-	v.Groups = []config.Group{{Name: "g", Users: []string{"*"}, Sources: []string{"*"}, PerUser: -1, PerHost: -1, MaxReceivers: 9}}
+	v.Groups = []config.Group{{Name: "g", RemoteHosts: []string{"*"}, Sources: []string{"*"}, PerUser: -1, PerHost: -1, MaxReceivers: 9}}
 	change(&v, &v.Groups[0])
 	c.Policy.Enabled = true
 	c.Vhosts = append(c.Vhosts, v)
@@ -61,9 +63,9 @@ var refusedEdits = map[string]configEdit{
 		c.Listeners[0] = config.Listener{Host: "127.0.0.1", Port: "0"}
 	},
 	`listener "in": Role is "client"`:                    func(c *config.Config) { c.Listeners[0].Role = "client" },
-	`listener "in": Limits.LinkCapacity is not set`:      func(c *config.Config) { c.Listeners[0].Limits = config.Limits{} },
-	`listener "in": Limits.LinkBytes is not set`:         func(c *config.Config) { c.Listeners[0].LinkBytes = 0 },
-	`listener "in": Limits.OutgoingHigh is not set`:      func(c *config.Config) { c.Listeners[0].OutgoingHigh = 0 },
+	`listener "in": Limits is not set`:                   func(c *config.Config) { c.Listeners[0].Limits = config.Limits{} },
+	`listener "in": Limits.LinkBytes is -1`:              func(c *config.Config) { c.Listeners[0].LinkBytes = -1 },
+	`listener "in": Limits.OutgoingHigh is -1`:           func(c *config.Config) { c.Listeners[0].OutgoingHigh = -1 },
 	`listener "in": Limits.IdleTimeout is 16ns`:          func(c *config.Config) { c.Listeners[0].IdleTimeout = 16 },
 	`listener "in": Limits.StripAnnotations is "yes"`:    func(c *config.Config) { c.Listeners[0].StripAnnotations = "yes" },
 	`listener "in": HandshakeTimeout is -1s`:             func(c *config.Config) { c.Listeners[0].HandshakeTimeout = -time.Second },
@@ -100,15 +102,26 @@ var refusedEdits = map[string]configEdit{
 	`oauthProvider "p": UserClaim is not set`: func(c *config.Config) { addProvider(c, func(s *oauth.Spec) { s.UserClaim = "" }) },
 	`oauthProvider "p": the Algorithms are`:   func(c *config.Config) { addProvider(c, func(s *oauth.Spec) { s.Algorithms = []string{"none"} }) },
 
-	`vhost "$default": MaxConnections is not set`: func(c *config.Config) {
-		addVhost(c, func(v *config.Vhost, _ *config.Group) { *v = config.Vhost{Hostname: v.Hostname, Groups: v.Groups} })
+	`vhost "$default": group "g" admits nobody; set MaxConnections, PerUser and PerHost`: func(c *config.Config) {
+		addVhost(c, func(v *config.Vhost, _ *config.Group) {
+			*v = config.Vhost{Hostname: v.Hostname, MaxConnections: 9, Groups: v.Groups}
+		})
 	},
-	`vhost "$default": group "g" admits nobody`: func(c *config.Config) {
-		addVhost(c, func(_ *config.Vhost, g *config.Group) { *g = config.Group{Name: g.Name, Sources: g.Sources} })
+	`vhost "$default": group "g" admits nobody, because PerUser`: func(c *config.Config) {
+		addVhost(c, func(_ *config.Vhost, g *config.Group) {
+			*g = config.Group{Name: g.Name, Sources: g.Sources, MaxReceivers: 9}
+		})
 	},
-	`vhost "$default": group "g" allows no link`: func(c *config.Config) { addVhost(c, func(_ *config.Vhost, g *config.Group) { g.MaxReceivers = 0 }) },
-	`sslProfile "m": CACertFile is not set`:      func(c *config.Config) { addMeshProfile(c, "", "crl") },
-	`sslProfile "m": CRLFile is not set`:         func(c *config.Config) { addMeshProfile(c, "ca", "") },
+	`vhost "$default": group "g" allows no link`:                     func(c *config.Config) { addVhost(c, func(_ *config.Vhost, g *config.Group) { g.MaxReceivers = 0 }) },
+	`vhost "$default": group "g" admits nobody, because RemoteHosts`: func(c *config.Config) { addVhost(c, func(_ *config.Vhost, g *config.Group) { g.RemoteHosts = nil }) },
+	`listener "in": RequireSSL needs a certificate`: func(c *config.Config) {
+		c.SSLProfiles = make([]config.SSLProfile, 1)
+		c.SSLProfiles[0].Name = "tls"
+		c.Listeners[0].SSLProfile = "tls"
+		c.Listeners[0].RequireSSL = true
+	},
+	`sslProfile "m": CACertFile is not set`: func(c *config.Config) { addMeshProfile(c, "", "crl") },
+	`sslProfile "m": CRLFile is not set`:    func(c *config.Config) { addMeshProfile(c, "ca", "") },
 }
 
 func addMeshProfile(c *config.Config, caFile, crlFile string) {
@@ -150,7 +163,9 @@ func TestHandBuiltEntityIsRefused(t *testing.T) {
 	c := baseConfig()
 	listener := c.Listeners[0]
 	r := must(newRouter(t, &config.Config{}))
+	_, errRoute := r.CreateClientRoute("reply", config.LinkRoute{Prefix: "routed"})
 	for want, err := range map[string]error{
+		"Match is not set":           errRoute,
 		"Role is not set":            r.CreateListener(config.Listener{Host: "127.0.0.1", Port: "0"}),
 		"Policy.MaxConnections is 0": r.CreateListener(listener),
 		"the role inter-router needs a router with the mode interior": r.CreateConnector(c.Connectors[0]),
@@ -162,7 +177,7 @@ func TestHandBuiltEntityIsRefused(t *testing.T) {
 	}
 }
 
-// A reload cannot change the mode, so it must not apply the connectors of the new mode.
+// A reload cannot change the mode, so it must not apply a connector that the running mode cannot serve.
 func TestReloadRefusesRolesOfAnotherMode(t *testing.T) {
 	standalone := baseConfig()
 	standalone.Router.Mode = config.Standalone
@@ -199,6 +214,12 @@ func TestHandBuiltConfigurationIsAccepted(t *testing.T) {
 			c.Connectors = nil
 			c.Addresses[0].Priority = 100
 		},
+		"broker without limits": func(c *config.Config) { c.Connectors[0] = config.Connector{Port: "1", Role: config.RoleRouteContainer} },
+		"vhost for connectors": func(c *config.Config) {
+			addVhost(c, func(v *config.Vhost, _ *config.Group) {
+				*v = config.Vhost{Hostname: "b", Groups: []config.Group{{Name: config.ConnectorGroup, Sources: []string{"*"}, MaxReceivers: 9}}}
+			})
+		},
 		"provider":     func(c *config.Config) { addProvider(c, func(*oauth.Spec) {}) },
 		"locked vhost": func(c *config.Config) { addVhost(c, func(v *config.Vhost, _ *config.Group) { v.MaxConnections = 0 }) },
 		"banned group": func(c *config.Config) {
@@ -228,5 +249,18 @@ vhost:
 `, config.Options{})
 	if _, err := newRouter(t, must(c, problems.Err())); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestRemovingADuplicateAddressKeepsTheOther(t *testing.T) {
+	closed := baseConfig()
+	closed.Addresses[0] = config.Address{Match: closed.Addresses[0].Match, Distribution: config.Unavailable}
+	both := baseConfig()
+	both.Addresses = append(slices.Clone(closed.Addresses), both.Addresses...)
+	r := must(newRouter(t, both))
+	must(r.Reload(closed))
+	shared := r.Inside().Shared
+	if got := shared.Treatment(address.Parse("jobs", shared.Identity)).Distribution; got != forward.Unavailable {
+		t.Errorf("the distribution is %v", got)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -26,7 +27,7 @@ import (
 
 var (
 	editsSeed     = flag.Uint64("fields.seed", 1, "chooses the edits of TestChangedFields")
-	editsPerSetup = flag.Int("fields.n", 24, "how many edits of each setup TestChangedFields tries, or a quarter with -short; 0 for all")
+	editsPerSetup = flag.Int("fields.n", 24, "how many edits of each setup TestChangedFields tries, or a quarter with -short; 0 or SLUICE_FULL=1 for all")
 )
 
 // selective matches the edits after which the setup's traffic may rightly stop, as it would with the same value in a file.
@@ -40,7 +41,7 @@ var selective = regexp.MustCompile(strings.Join([]string{
 	`\.(CACertFile|TokenFile|SASLTokenFile|WebSocket|WebSocketPath|TunnelHostname)=`,
 	`\.(Issuer|JWKSURL|UserClaim)=[^z]`, `\.Audiences(\.0=|=1_)`, `\.(Role|Mode)=(normal|route-container|inter-router|edge|interior)$`,
 	// It goes to another place.
-	`\.Host=`, `^Listeners.*\.Port=`, `\.(Port|Address|NextHop)=[^z]`, `Phase=`, `^Connectors\.0\.Name=`,
+	`\.Host=`, `^Listeners.*\.Port=`, `\.(Port|Address|NextHop)=[^z]`, `Phase=`, `^(Connectors|Exchanges)\.0\.Name=`,
 	`\.(Key|Connection|AddExternalPrefix|ExternalAddress|In)=`, `^AutoLinks.*\.Fallback=`,
 }, "|"))
 
@@ -51,7 +52,9 @@ func TestChangedFields(t *testing.T) {
 	t.Chdir(t.TempDir()) // the loader checks the directory of a log file
 	random := rand.New(rand.NewPCG(*editsSeed, 0))
 	n := *editsPerSetup
-	if testing.Short() {
+	if os.Getenv("SLUICE_FULL") != "" {
+		n = 0
+	} else if testing.Short() {
 		n = (n + 3) / 4
 	}
 	for _, s := range setups {

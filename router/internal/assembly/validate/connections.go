@@ -10,7 +10,7 @@ import (
 )
 
 func (c checker) checkListener(tx *store.Tx, l *config.Listener) error {
-	if err := checkListenerTLS(l); err != nil {
+	if err := c.checkListenerTLS(tx, l); err != nil {
 		return err
 	}
 	if l.HandshakeTimeout < 0 {
@@ -73,18 +73,19 @@ func (c checker) checkRole(role config.Role) error {
 	return fmt.Errorf("the role %s needs a router with the mode %s, but this router runs with the mode %q; start it with the other mode", role, needs, c.mode)
 }
 
-// checkLimits refuses the limits with which a connection would get or give no credit. Connections between routers take
-// some of their limits from elsewhere.
+// checkLimits refuses limits that were forgotten altogether, which suggests that other defaults are missing too, and limits
+// with which a connection would get or give no credit. A connection to a broker needs no limits for its link routes.
 func checkLimits(role config.Role, l *config.Limits) error {
+	forgotten := l.LinkCapacity == 0 && l.LinkBytes == 0 && l.OutgoingHigh == 0
 	switch {
-	case l.LinkCapacity == 0 && !role.BetweenRouters():
-		return missing("Limits.LinkCapacity")
+	case forgotten && role != config.RoleRouteContainer:
+		return missing("Limits")
 	case role.BetweenRouters() && (l.LinkCapacity < 0 || l.LinkCapacity > math.MaxInt32):
 		return fmt.Errorf("Limits.LinkCapacity is %d; use 1 to %d", l.LinkCapacity, math.MaxInt32)
-	case l.LinkBytes < 1:
-		return missing("Limits.LinkBytes")
-	case l.OutgoingHigh < 1 && role != config.RoleInterRouter:
-		return missing("Limits.OutgoingHigh")
+	case l.LinkBytes < 0:
+		return fmt.Errorf("Limits.LinkBytes is %d; use a positive number of bytes", l.LinkBytes)
+	case l.OutgoingHigh < 0:
+		return fmt.Errorf("Limits.OutgoingHigh is %d; use a positive number of bytes", l.OutgoingHigh)
 	}
 	return errors.Join(
 		checkDuration("Limits.IdleTimeout", l.IdleTimeout),

@@ -36,7 +36,8 @@ func checkMatch(match address.Pattern, prefix, pattern string) error {
 	return fmt.Errorf("the field Match is not set; set it to the result of %s, or get the configuration from config.LoadText or config.LoadValues", parse)
 }
 
-func checkLinkRoute(_ *store.Tx, l *config.LinkRoute) error {
+// LinkRoute checks a link route. The routes that lead to a client do not pass through the store.
+func LinkRoute(l *config.LinkRoute) error {
 	return errors.Join(checkMatch(l.Match, l.Prefix, l.Pattern), checkChoice("Direction", l.Direction, "in", "out"))
 }
 

@@ -17,9 +17,13 @@ var mechanisms = slices.Concat([]string{sasl.MechanismAnonymous, sasl.MechanismP
 
 // checkListenerTLS refuses the settings with which a listener would skip a TLS check. RequireEncrypted and AuthenticatePeer
 // need no such check: without the means to satisfy them, they refuse every client, and tests use that.
-func checkListenerTLS(l *config.Listener) error {
+func (c checker) checkListenerTLS(tx *store.Tx, l *config.Listener) error {
 	if l.RequireSSL && l.SSLProfile == "" {
 		return errors.New("RequireSSL needs TLS; set SSLProfile")
+	}
+	lacksCertificate := func(p *store.Entity[config.SSLProfile]) bool { return p.Key == l.SSLProfile && p.Value.CertFile == "" }
+	if l.RequireSSL && slices.ContainsFunc(c.store.SSLProfiles.Result(tx), lacksCertificate) {
+		return fmt.Errorf("RequireSSL needs a certificate; set CertFile and PrivateKeyFile in the sslProfile %q", l.SSLProfile)
 	}
 	for _, name := range l.SASLMechanisms { // only the exact name makes TLS demand a client certificate
 		if name != sasl.MechanismExternal && strings.Contains(strings.ToUpper(name), sasl.MechanismExternal) {
@@ -67,8 +71,8 @@ func checkProvider(_ *store.Tx, p *config.OAuthProvider) error {
 	return checkSet("UserClaim", p.UserClaim)
 }
 
-// checkVhost refuses a vhost or group that grants rights, but whose limits were all left at zero, which admits nobody. A
-// single zero limit can be a way to lock users out.
+// checkVhost refuses a vhost or group that grants rights, but admits nobody because its limits were left at zero. A single
+// zero limit can be a way to lock users out.
 func (c checker) checkVhost(tx *store.Tx, v *config.Vhost) error {
 	if !c.policy(tx).Enabled {
 		return nil
@@ -78,22 +82,28 @@ func (c checker) checkVhost(tx *store.Tx, v *config.Vhost) error {
 		if len(g.Sources)+len(g.Targets) == 0 {
 			continue
 		}
-		if handBuilt(v.Pos) && allZero(v.MaxConnections, v.PerUser, v.PerHost) {
-			return missing("MaxConnections")
-		}
-		if !handBuilt(g.Pos) {
-			continue
-		}
-		if allZero(g.PerUser, g.PerHost) {
-			return fmt.Errorf("group %q admits nobody, because PerUser and PerHost are 0; use -1 for the limits of the vhost", g.Name)
-		}
-		if allZero(g.MaxSenders, g.MaxReceivers) {
-			return fmt.Errorf("group %q allows no link, because MaxSenders and MaxReceivers are 0; set them to the most links of a connection", g.Name)
+		if err := checkGroup(v, g); err != nil {
+			return fmt.Errorf("group %q %w", g.Name, err)
 		}
 	}
 	return nil
 }
 
-func allZero(limits ...int) bool {
-	return !slices.ContainsFunc(limits, func(n int) bool { return n != 0 })
+func checkGroup(v *config.Vhost, g *config.Group) error {
+	bothZero := func(a, b int) bool { return a == 0 && b == 0 }
+	usesVhostLimits := g.PerUser < 0 && g.PerHost < 0
+	vhostForgotten := bothZero(v.PerUser, v.PerHost) && (v.MaxConnections == 0 || usesVhostLimits)
+	switch {
+	case handBuilt(g.Pos) && bothZero(g.MaxSenders, g.MaxReceivers):
+		return errors.New("allows no link, because MaxSenders and MaxReceivers are 0; set them to the most links of a connection")
+	case g.Name == config.ConnectorGroup: // connectors are not admitted or counted
+		return nil
+	case handBuilt(v.Pos) && vhostForgotten:
+		return errors.New("admits nobody; set MaxConnections, PerUser and PerHost of the vhost, whose default in a file is 65535")
+	case handBuilt(g.Pos) && bothZero(g.PerUser, g.PerHost):
+		return errors.New("admits nobody, because PerUser and PerHost are 0; use -1 for the limits of the vhost")
+	case handBuilt(g.Pos) && len(g.RemoteHosts) == 0:
+		return errors.New(`admits nobody, because RemoteHosts is empty; use "*" for all hosts`)
+	}
+	return nil
 }

@@ -89,7 +89,7 @@ func (s *Sender) writeRemainder(o *transport.Output) int {
 	t := &o.Scratch
 	*t = frames.Transfer{Handle: uint32(s.ep.Handle()), HasSettled: true, Settled: !s.unsettledOnly}
 	part := r.parts[0]
-	n := min(part.Len(), s.Session().Room(t), s.conn.PayloadLimit())
+	n := min(part.Len(), s.Session().RoomFor(t, part.Len()), s.conn.PayloadLimit())
 	t.More = n < part.Len() || len(r.parts) > 1
 	s.Session().Send(o, s.ep, t, nil, part.Part(0, n))
 	s.Counters.Bytes += uint64(n)

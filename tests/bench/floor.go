@@ -114,8 +114,7 @@ func (f *floor) handle(s *floorSide, body []byte) *floorSide {
 		r := f.other(s)
 		r.mu.Lock()
 		binary.BigEndian.PutUint32(r.tag[:], r.count)
-		t.DeliveryID, t.HasDeliveryID = amqp.DeliveryNumber(r.count), true
-		t.DeliveryTag, t.HasDeliveryTag = r.tag[:], true
+		t.DeliveryID, t.DeliveryTag = amqp.DeliveryNumber(r.count), r.tag[:] // written only where the sender has them
 		r.out = append(frames.AppendTransferFrame(r.out, 0, &t, len(payload)), payload...)
 		if !t.More {
 			r.count++

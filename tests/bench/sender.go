@@ -9,6 +9,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
+	"sluice/tests/raw"
 )
 
 const (
@@ -35,7 +36,7 @@ type sender struct {
 	sent      int // messages that have begun
 	offset    int // in the message that is being sent
 	body      []byte
-	part      int // bytes of a message in one frame
+	frame     int // bytes of a full frame
 	tag       [4]byte
 	buf       []byte
 	iov, v    net.Buffers
@@ -47,7 +48,7 @@ func newSender(p *peer, w *Work, t *tally) *sender {
 	s.body = append([]byte{0x00, 0x53, 0x75, 0xb0}, make([]byte, 4+w.Size)...)
 	binary.BigEndian.PutUint32(s.body[4:], uint32(w.Size))
 	s.buf = make([]byte, 0, batchBytes+2*inline)
-	s.part = int(min(p.open.MaxFrameSize, maxFrame)) - frames.TransferOverhead(&frames.Transfer{DeliveryTag: s.tag[:]})
+	s.frame = int(min(p.open.MaxFrameSize, maxFrame))
 	return s
 }
 
@@ -227,7 +228,7 @@ func (s *sender) batch(credit, window int) {
 			s.sent++
 			credit--
 		}
-		part := s.body[s.offset:min(len(s.body), s.offset+s.part)]
+		part := s.body[s.offset:min(len(s.body), s.offset+raw.FullPayload(s.frame, t))]
 		first := s.offset == 0
 		s.offset += len(part)
 		if t.More = s.offset < len(s.body); !t.More {

@@ -10,6 +10,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
+	"sluice/tests/raw"
 )
 
 // A link is the protocol state of one link. Its callbacks run under the run's lock.
@@ -36,6 +37,7 @@ type link struct {
 	// For sending.
 	presettled   bool
 	settlesLast  bool            // it says so only in the last frame
+	leavesMargin bool            // it does not fill its frames exactly
 	offset       int             // bytes sent of the current delivery
 	next         func() *message // returns nil if there is nothing to send
 	onSent       func(*message)  // optional
@@ -156,9 +158,11 @@ func (l *link) transmit() {
 			continue
 		}
 		m := l.current
-		t.More = true
 		t.HasSettled = t.HasSettled || l.settlesLast
-		n := min(m.length()-l.offset, c.frame-frames.TransferOverhead(&t))
+		n := min(m.length()-l.offset, raw.FullPayload(c.frame, t))
+		if l.leavesMargin {
+			n = min(n, c.frame-frames.TransferOverhead(&t))
+		}
 		t.More = l.offset+n < m.length()
 		if l.settlesLast {
 			t.Settled = !t.More

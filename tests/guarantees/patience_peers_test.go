@@ -162,7 +162,11 @@ func TestSlowNetworkIsSkipped(t *testing.T) {
 					near := f.worker(site{router: f.near.router}, topic, 1000, 0)
 					f.worker(site{router: f.far.router}, topic, 1000, 0)
 					f.sleep(2 * propagation)
-					f.send(f.newSender(), 100, size, traits{})
+					s := f.newSender()
+					// A skipped interior router counts as caught up at once unless it is in the middle of a message, so the result
+					// depends on the exact number of bytes. With these frames and sizes, a skip falls within a message.
+					s.leavesMargin = true
+					f.send(s, 100, size, traits{})
 					f.sleep(30 * time.Second) // the network carries 1.5 MB in that time
 					if len(near.received) != 100 || f.total(droppedSlow) == 0 {
 						t.Errorf("the local receiver got %d of 100 messages, and the other missed %d", len(near.received), f.total(droppedSlow))

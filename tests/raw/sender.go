@@ -277,7 +277,14 @@ func (x *Sender) room(t *frames.Transfer) int {
 	if x.frame != 0 {
 		size = min(size, x.frame)
 	}
-	return int(size) - frames.TransferOverhead(t)
+	return FullPayload(int(size), *t)
+}
+
+// FullPayload returns the payload size that fills a frame exactly, as Qpid Proton does for a message that continues.
+func FullPayload(frameSize int, t frames.Transfer) int {
+	t.More = true
+	var buf [128]byte
+	return frameSize - frames.HeaderSize - len(t.Append(buf[:0]))
 }
 
 func (x *Sender) transfer(t *frames.Transfer, part []byte) error {

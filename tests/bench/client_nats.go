@@ -106,7 +106,7 @@ func (c *natsClient) deliver(r *bufio.Reader, args []string) error {
 	if len(args) < 4 {
 		return fmt.Errorf("malformed HMSG %q", args)
 	}
-	size, err := strconv.ParseUint(args[len(args)-1], 10, 16)
+	size, err := strconv.ParseUint(args[len(args)-1], 10, 24)
 	if err != nil {
 		return err
 	}

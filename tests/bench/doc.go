@@ -10,7 +10,8 @@
 //
 // The realistic workloads (workloads.go) run first. They send complete, varied
 // messages through clients that both send and receive, in AMQP or the NATS
-// protocol, to sluice and to each server named by a flag (servers.go).
+// protocol, to sluice and to each server named by a flag (servers.go). The
+// AMQP clients of the rows with large messages use go-amqp (client_goamqp.go).
 //
 // The growth rows (growth.go) compare small deployments with large ones.
 //

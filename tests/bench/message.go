@@ -15,7 +15,9 @@ const (
 	stampSize = 24
 	// maxBodySize keeps a message within one frame of 16 KiB, the smallest
 	// default among the servers.
-	maxBodySize   = 15_000
+	maxBodySize = 15_000
+	// maxLargeBody keeps a message of the go-amqp workloads within the default max_payload of NATS.
+	maxLargeBody  = 900_000
 	messageTTL    = 60_000 // milliseconds
 	messageTenant = "north"
 )
@@ -34,7 +36,7 @@ type stamp struct {
 	address  int    // index of the target address
 }
 
-var padding [maxBodySize]byte
+var padding [maxLargeBody]byte
 
 // bodySizes are distributed log-uniformly from 64 to 1,024 bytes.
 var bodySizes = func() (sizes [1021]int) {
@@ -61,7 +63,10 @@ func (m *message) bodySize() int {
 }
 
 func (m *message) appendBody(b []byte) []byte {
-	b = append(b, padding[:m.bodySize()-stampSize]...)
+	return m.appendStamp(append(b, padding[:m.bodySize()-stampSize]...))
+}
+
+func (m *message) appendStamp(b []byte) []byte {
 	b = binary.BigEndian.AppendUint64(b, m.sequence)
 	b = binary.BigEndian.AppendUint64(b, uint64(m.sent))
 	return binary.BigEndian.AppendUint64(b, uint64(m.address))

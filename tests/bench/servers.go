@@ -32,6 +32,7 @@ const (
 	rabbitMQServer
 	natsServer
 	externalServer // any AMQP server that is already running
+	floorServer    // the least that forwards frames (floor.go)
 )
 
 type topology int
@@ -39,14 +40,16 @@ type topology int
 const (
 	single topology = iota
 	singleTLS
-	twoNodes  // senders on one node, receivers on the other
-	edgeNode  // senders on an edge router, receivers on its interior router
-	linkRoute // senders on a router with a link route to a second node, which stands in for a broker
-	meshNode  // one of many, connected to its peers
-	hubNode   // an interior router without heartbeats to its edge routers
+	twoNodes   // senders on one node, receivers on the other
+	edgeNode   // senders on an edge router, receivers on its interior router
+	edgeToEdge // senders on an edge router, receivers on another edge router of the same interior router
+	linkRoute  // senders on a router with a link route to a second node, which stands in for a broker
+	meshNode   // one of many, connected to its peers
+	hubNode    // an interior router without heartbeats to its edge routers
 )
 
-func (t topology) hasTwoNodes() bool { return t == twoNodes || t == edgeNode || t == linkRoute }
+func (t topology) hasSeveralNodes() bool { return t == twoNodes || t == linkRoute || t.hasEdge() }
+func (t topology) hasEdge() bool         { return t == edgeNode || t == edgeToEdge }
 
 // A server is a column of the report.
 type server struct {
@@ -90,10 +93,16 @@ func (o *options) servers() ([]server, error) {
 			name: "other", kind: externalServer, addr: o.other, pid: o.otherPID, prefix: o.prefix, multicast: o.multicast,
 		})
 	}
-	return servers, nil
+	return append(servers, server{name: "bare forwarder", kind: floorServer}), nil
 }
 
 func (s *server) supports(w workload) bool {
+	if s.kind == floorServer {
+		return w.limit
+	}
+	if w.library { // its go-amqp clients always use acknowledgements, and never SASL
+		return s.kind == natsServer || s.kind == dispatchServer || (s.kind == sluiceServer && !s.presettled)
+	}
 	if w.subscriptions != (subscriptions{}) && s.kind != sluiceServer {
 		return s.kind == natsServer && !w.selector
 	}
@@ -109,10 +118,10 @@ func (s *server) supports(w workload) bool {
 	// On a broker, every address would be a queue.
 	switch s.kind {
 	case rabbitMQServer:
-		return !w.topology.hasTwoNodes() && w.addresses == 1
+		return !w.topology.hasSeveralNodes() && w.addresses == 1
 	case natsServer:
 		// Its nodes would learn each other's addresses and bypass the simulated link.
-		return !w.topology.hasTwoNodes() || w.rtt == 0
+		return !w.topology.hasSeveralNodes() || w.rtt == 0
 	case externalServer:
 		return w.topology == single && w.addresses == 1
 	case sluiceServer:
@@ -121,12 +130,13 @@ func (s *server) supports(w workload) bool {
 	return true
 }
 
-// A deployment is a running server: one node or two, on loopback.
+// A deployment is a running server: one to three nodes, on loopback.
 type deployment struct {
 	server
 	dir             string
 	topics          bool   // its configuration has a topic section, which only sluice knows
 	workQueue       bool   // its configuration has a work queue section, which only sluice knows
+	largeFrames     bool   // its listeners for clients accept frames of 64 KiB
 	gomaxprocs      int    // 0 to inherit it
 	ingress, egress string // where senders and receivers connect
 	tls             *tls.Config
@@ -153,7 +163,7 @@ func (d *deployment) address(i int, multicast bool) (target, source string) {
 
 // start returns when clients can connect. Call stop even if it fails.
 func (d *deployment) start(ctx context.Context, parent string, top topology, link wan) (err error) {
-	if err := d.startNodes(ctx, parent, top, link); err != nil || top.hasTwoNodes() {
+	if err := d.startNodes(ctx, parent, top, link); err != nil || top.hasSeveralNodes() {
 		return err
 	}
 	d.ingress, err = d.across(link, d.ingress)
@@ -172,11 +182,14 @@ func (d *deployment) startNodes(ctx context.Context, parent string, top topology
 		}
 		return nil
 	}
-	ports, err := freePorts(4)
+	if d.kind == floorServer {
+		return d.startFloor(ctx)
+	}
+	ports, err := freePorts(5)
 	if err != nil {
 		return err
 	}
-	n := node{topology: top, topics: d.topics, workQueue: d.workQueue, dir: d.dir, port: ports[0], meshPort: ports[1]}
+	n := node{topology: top, topics: d.topics, workQueue: d.workQueue, largeFrames: d.largeFrames, dir: d.dir, port: ports[0], meshPort: ports[1]}
 	if top == singleTLS {
 		if d.tls, err = writeCertificate(n.certFile(), n.keyFile()); err != nil {
 			return err
@@ -186,7 +199,7 @@ func (d *deployment) startNodes(ctx context.Context, parent string, top topology
 	if d.kind == rabbitMQServer {
 		return d.startRabbitMQ(ctx, n, ports[2])
 	}
-	if err := d.startNode(ctx, n, d.args); err != nil || !top.hasTwoNodes() {
+	if err := d.startNode(ctx, n, d.args); err != nil || !top.hasSeveralNodes() {
 		return err
 	}
 	join, err := d.across(link, loopback(n.meshPort))
@@ -196,11 +209,31 @@ func (d *deployment) startNodes(ctx context.Context, parent string, top topology
 	n.port, n.meshPort, n.joinPort = ports[2], ports[3], int(netip.MustParseAddrPort(join).Port())
 	d.ingress = n.addr()
 	// Only the first node gets -args, which may name a port.
-	if err := d.startNode(ctx, n, d.args[:min(len(d.args), 1)]); err != nil || top != linkRoute {
+	args := d.args[:min(len(d.args), 1)]
+	if err := d.startNode(ctx, n, args); err != nil {
 		return err
 	}
-	d.pids = d.pids[1:] // do not measure the node that stands in for the broker
-	return d.awaitLinkRoute(ctx)
+	switch top {
+	case edgeToEdge:
+		n.port = ports[4]
+		d.egress = n.addr()
+		return d.startNode(ctx, n, args)
+	case linkRoute:
+		d.pids = d.pids[1:] // do not measure the node that stands in for the broker
+		return d.awaitLinkRoute(ctx)
+	}
+	return nil
+}
+
+func (d *deployment) startFloor(ctx context.Context) error {
+	p, err := startRole(ctx, "floor")
+	if err != nil {
+		return err
+	}
+	d.ingress, d.egress = p.addr, p.addr
+	d.procs = append(d.procs, p)
+	d.pids = append(d.pids, p.pid())
+	return nil
 }
 
 // awaitLinkRoute attaches senders until one is not refused.

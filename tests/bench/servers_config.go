@@ -19,14 +19,15 @@ import (
 
 // A node describes one server process. Settings that it does not cover keep the server's defaults.
 type node struct {
-	topology  topology
-	topics    bool
-	workQueue bool
-	dir       string
-	port      int   // for clients
-	meshPort  int   // for other nodes
-	joinPort  int   // the meshPort to connect to; 0 on the first node
-	peers     []int // the meshPorts that a meshNode connects to
+	topology    topology
+	topics      bool
+	workQueue   bool
+	largeFrames bool
+	dir         string
+	port        int   // for clients
+	meshPort    int   // for other nodes
+	joinPort    int   // the meshPort to connect to; 0 on the first node
+	peers       []int // the meshPorts that a meshNode connects to
 }
 
 func (n *node) addr() string     { return loopback(n.port) }
@@ -42,6 +43,9 @@ func (n *node) routerConfig() string {
 		return entity(kind, append(attributes, "host: 127.0.0.1", fmt.Sprint("port: ", port), "saslMechanisms: ANONYMOUS")...)
 	}
 	mode, endpoints := "standalone", endpoint("listener", n.port)
+	if n.largeFrames {
+		endpoints = endpoint("listener", n.port, "maxFrameSize: 65536")
+	}
 	switch {
 	case n.topology == singleTLS:
 		endpoints = entity("sslProfile", "name: bench", "certFile: "+n.certFile(), "privateKeyFile: "+n.keyFile(), "caCertFile: "+n.certFile()) +
@@ -53,9 +57,9 @@ func (n *node) routerConfig() string {
 		for _, port := range n.peers {
 			endpoints += endpoint("connector", port, "role: inter-router")
 		}
-	case n.topology == edgeNode && n.joinPort != 0:
+	case n.topology.hasEdge() && n.joinPort != 0:
 		mode, endpoints = "edge", endpoint("connector", n.joinPort, "role: edge")+endpoints
-	case n.topology == edgeNode:
+	case n.topology.hasEdge():
 		mode, endpoints = "interior", endpoint("listener", n.meshPort, "role: edge")+endpoints
 	case n.topology == linkRoute && n.joinPort != 0:
 		endpoints += endpoint("connector", n.joinPort, "name: broker", "role: route-container") +
@@ -90,6 +94,10 @@ func (n *node) natsConfig() string {
 		}
 		// With its default of four routes to each node, a cluster of 30 takes long to settle.
 		config += fmt.Sprintf("cluster {name: bench, listen: %q, pool_size: -1, routes: [%s]}\n", loopback(n.meshPort), strings.Join(routes, ", "))
+	case n.topology.hasEdge() && n.joinPort != 0:
+		config += fmt.Sprintf("leafnodes {remotes: [{url: %q}]}\n", "nats://"+loopback(n.joinPort))
+	case n.topology.hasEdge():
+		config += fmt.Sprintf("leafnodes {listen: %q}\n", loopback(n.meshPort))
 	case n.joinPort != 0:
 		config += fmt.Sprintf("cluster {name: bench, listen: %q, routes: [%q]}\n", loopback(n.meshPort), "nats://"+loopback(n.joinPort))
 	case n.topology == twoNodes:

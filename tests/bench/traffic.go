@@ -31,8 +31,9 @@ type traffic struct {
 	idleCores float64   // the cores that the idle servers use, set by measureIdle
 	delivered cpuSample // taken when the last message of a "commands" workload has arrived
 
-	running atomic.Bool
-	sent    atomic.Int64 // also the last sequence number
+	running  atomic.Bool
+	sent     atomic.Int64  // also the last sequence number
+	inFlight chan struct{} // has an element for each message that has not arrived; nil if only the server bounds them
 
 	mu        sync.Mutex // guards the fields below
 	checksum  uint64     // sum of the sequence numbers received
@@ -48,6 +49,9 @@ type producer struct {
 func newTraffic(ctx context.Context, w workload, d *deployment) *traffic {
 	t := &traffic{workload: w, deployment: d, producers: make([]*producer, w.senders)}
 	t.base = time.Now()
+	if w.library {
+		t.inFlight = make(chan struct{}, libraryWindow)
+	}
 	t.ctx, t.cancel = context.WithCancel(ctx)
 	return t
 }
@@ -111,6 +115,9 @@ func (t *traffic) dial(addr string, o clientOptions) (client, error) {
 	if d.kind == natsServer {
 		return newNATSClient(conn, o)
 	}
+	if t.library {
+		return newLibraryClient(t.ctx, conn, o)
+	}
 	return newAMQPClient(conn, o)
 }
 
@@ -121,7 +128,7 @@ func (t *traffic) connectReceiver(i int, sources []string) error {
 	}
 	c, err := t.dial(t.deployment.egress, clientOptions{
 		tenant:     tenant,
-		readBuffer: min(max(4*readSize/t.receivers, smallRead), readSize),
+		readBuffer: max(min(4*readSize/t.receivers, readSize), smallRead, 2*t.size),
 		competing:  t.pattern != fanOut && !t.wildcard && t.receivers > t.addresses,
 		responder:  t.pattern == requestReply,
 		onMessage: func(c client, payload []byte, replyTo string) {
@@ -213,6 +220,10 @@ func (t *traffic) record(connection int, s stamp) {
 		}
 		return
 	}
+	select {
+	case <-t.inFlight:
+	default:
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.checksum += s.sequence
@@ -278,6 +289,7 @@ func (t *traffic) pace() {
 func (t *traffic) saturate(p *producer) {
 	for {
 		for range t.batch {
+			t.awaitWindow()
 			p.awaitCredit()
 			t.sendNext(p)
 		}
@@ -285,6 +297,17 @@ func (t *traffic) saturate(p *producer) {
 		if t.pattern == requestReply || !t.running.Load() || t.err() != nil {
 			return
 		}
+	}
+}
+
+// awaitWindow waits until another message may be in flight.
+func (t *traffic) awaitWindow() {
+	if t.inFlight == nil {
+		return
+	}
+	select {
+	case t.inFlight <- struct{}{}:
+	case <-t.ctx.Done():
 	}
 }
 

@@ -14,6 +14,10 @@ import (
 // idlePeriod covers sluice's slowest periodic scan of all links.
 const idlePeriod = 5 * time.Second
 
+// libraryWindow is the number of messages in flight in the go-amqp workloads. Without such a bound, NATS would disconnect
+// its receiver as a slow consumer.
+const libraryWindow = 16
+
 type pattern int
 
 const (
@@ -34,6 +38,8 @@ type workload struct {
 	addresses          int     // with more than one, senders use anonymous links
 	pairs              bool    // each sender has its own address, and needs no anonymous link
 	workQueue          bool    // the addresses are work queues
+	library            bool    // the AMQP clients use go-amqp, and the listeners have the frame size of a new installation
+	limit              bool    // the floor runs the workload too, which shows the rate that the clients allow
 	procs              int     // GOMAXPROCS of the servers, if it differs from that of the run
 	size               int     // body bytes; 0 for a mix of 64 to 1,024
 	batch              int     // messages per write
@@ -45,7 +51,7 @@ type workload struct {
 // workloads returns all workloads, with counts divided by a factor.
 func workloads(divide int) []workload {
 	all := []workload{
-		{name: "one sender"},
+		{name: "one sender", limit: true},
 		{name: "one sender, batched", batch: 64},
 		{name: "8 pairs, batched", pairs: true, senders: 8, receivers: 8, addresses: 8, batch: 64},
 		{name: "fan-in from 1,000", senders: 1000, receivers: 4, rate: 10_000},
@@ -54,8 +60,15 @@ func workloads(divide int) []workload {
 		{name: "64 requesters", pattern: requestReply, senders: 64},
 		{name: "TLS, 4 KiB", topology: singleTLS, size: 4 << 10, batch: 64},
 		{name: "two routers", topology: twoNodes, addresses: 100, receivers: 4, batch: 64},
-		{name: "commands to 10,000", pattern: commands, topology: twoNodes, addresses: 10_000, receivers: 10, batch: 64},
-		{name: "commands to 100,000", pattern: commands, topology: twoNodes, addresses: 100_000, receivers: 100, batch: 64},
+		{name: "30 kB", library: true, limit: true, size: 30_000},
+		{name: "200 kB", library: true, limit: true, size: 200_000},
+		{name: "900 kB", library: true, limit: true, size: maxLargeBody},
+		{name: "30 kB, two routers", library: true, topology: twoNodes, size: 30_000},
+		{name: "200 kB, two routers", library: true, topology: twoNodes, size: 200_000},
+		{name: "900 kB, two routers", library: true, topology: twoNodes, size: maxLargeBody},
+		{name: "fleet of 100,000, two routers", topology: twoNodes, addresses: 100_000, receivers: 100, batch: 64},
+		{name: "fleet of 40,000, edge to edge", topology: edgeToEdge, addresses: 40_000, receivers: 100, batch: 64},
+		{name: "fleet of 100,000, first messages", pattern: commands, topology: twoNodes, addresses: 100_000, receivers: 100, batch: 64},
 		{name: "work queue", workQueue: true},
 		{name: "work queue, batched", workQueue: true, batch: 64},
 		{name: "link route", topology: linkRoute},
@@ -77,7 +90,7 @@ func workloads(divide int) []workload {
 		{name: "16 Ps, 8 pairs, batched", procs: 16, pairs: true, senders: 8, receivers: 8, addresses: 8, batch: 64},
 		{name: "1,000 idle connections", pattern: idle, receivers: 1000},
 		{name: "1,000 idle TLS connections", pattern: idle, topology: singleTLS, receivers: 1000},
-		{name: "20,000 idle addresses", pattern: idle, receivers: 100, addresses: 20_000},
+		{name: "100,000 idle addresses", pattern: idle, receivers: 100, addresses: 100_000},
 	}
 	// A count of two or more stays at least two, which preserves the shape of the workload.
 	shrink := func(n int) int { return max(n/divide, min(n, 2), 1) }
@@ -154,7 +167,7 @@ func (b *bench) measureWorkload(ctx context.Context, w workload, servers []serve
 		if !s.supports(w) {
 			continue
 		}
-		d := &deployment{server: s, topics: w.wildcard, workQueue: w.workQueue, gomaxprocs: w.procs}
+		d := &deployment{server: s, topics: w.wildcard, workQueue: w.workQueue, largeFrames: w.library, gomaxprocs: w.procs}
 		defer d.stop()
 		results[i].err = d.start(ctx, b.dir, w.topology, w.wan)
 		loads[i] = newTraffic(ctx, w, d)

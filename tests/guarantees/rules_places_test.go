@@ -62,7 +62,7 @@ var places = []*place{
 		name: "broker-attach", kinds: linkRouted, configure: withLinkRoute, attach: attachBroker, hold: freezeBroker,
 		takes: anonymousOnly,
 	},
-	// operating.md#changing-an-address-in-use: other senders are detached.
+	// configuration.md#changing-an-address-in-use: other senders are detached.
 	{
 		name: "reattach", kinds: kindsNamed("balanced", "topic"), attach: attachWorker, hold: pauseAddress,
 		takes: anonymousOnly,
@@ -79,7 +79,7 @@ var places = []*place{
 		name: "handover", kinds: multicastLinked, configure: withAutoLink, attach: attachBroker, hold: beginHandover,
 		takes: func(_ *fixture, c cell) bool { return c.path.name == "interiors" },
 	},
-	// subscriptions.md#slow-filters
+	// limits.md#slow-filters
 	{
 		name: "filters", kinds: kindsNamed("multicast", "shared"), attach: attachCostlyFilter, hold: occupyEvaluators,
 		costlyMessages: 4,

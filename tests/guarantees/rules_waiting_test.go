@@ -108,7 +108,7 @@ func waitingDeparted(f *fixture) {
 }
 
 // What departed senders leave limits the credit of new ones until it is delivered, long before memory is short
-// (flow-control.md#senders-that-leave).
+// (limits.md#senders-that-leave).
 func waitingCharged(f *fixture) {
 	const each, size = 4, 50_000
 	const free = 8 << 20 // a quota, and so the most that a user may leave at one router, is a quarter of it

@@ -122,6 +122,8 @@ func (s *server) supports(w workload) bool {
 	case natsServer:
 		// Its nodes would learn each other's addresses and bypass the simulated link.
 		return !w.topology.hasSeveralNodes() || w.rtt == 0
+	case dispatchServer:
+		return w.topology != edgeToEdge // setting up that many addresses exceeds stepTimeout
 	case externalServer:
 		return w.topology == single && w.addresses == 1
 	case sluiceServer:
@@ -264,7 +266,10 @@ func (d *deployment) startNode(ctx context.Context, n node, args []string) error
 	}
 	cmd := exec.CommandContext(ctx, d.program, slices.Concat(args, []string{"-c", file})...)
 	if d.gomaxprocs > 0 {
-		cmd.Env = append(os.Environ(), fmt.Sprint("GOMAXPROCS=", d.gomaxprocs))
+		cmd.Env = append(cmd.Environ(), fmt.Sprint("GOMAXPROCS=", d.gomaxprocs))
+	}
+	if d.kind == dispatchServer && n.topology == singleTLS { // or else it loads all the system's certificates for each connection
+		cmd.Env = append(cmd.Environ(), "SSL_CERT_FILE="+n.certFile())
 	}
 	if err := d.launch(cmd, accepting(n.addr())); err != nil {
 		return err

@@ -37,7 +37,6 @@ type link struct {
 	// For sending.
 	presettled   bool
 	settlesLast  bool            // it says so only in the last frame
-	leavesMargin bool            // it does not fill its frames exactly
 	offset       int             // bytes sent of the current delivery
 	next         func() *message // returns nil if there is nothing to send
 	onSent       func(*message)  // optional
@@ -160,9 +159,6 @@ func (l *link) transmit() {
 		m := l.current
 		t.HasSettled = t.HasSettled || l.settlesLast
 		n := min(m.length()-l.offset, raw.FullPayload(c.frame, t))
-		if l.leavesMargin {
-			n = min(n, c.frame-frames.TransferOverhead(&t))
-		}
 		t.More = l.offset+n < m.length()
 		if l.settlesLast {
 			t.Settled = !t.More

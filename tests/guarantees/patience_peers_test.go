@@ -154,7 +154,7 @@ func TestStreamsOfDifferentPriorityDoNotCross(t *testing.T) {
 // A router behind a slow network is skipped, whatever the size of the messages.
 func TestSlowNetworkIsSkipped(t *testing.T) {
 	for _, routers := range [][]string{{"A", "B"}, {"A", "E"}} {
-		for _, size := range []int{100_000, 200_000} {
+		for _, size := range []int{80_000, 99_000, 100_000, 110_000, 150_000, 200_000} {
 			f, line := fixture{addressKind: addressKind{name: "multicast", target: topic, source: topic}}, patientLine(routers...)
 			line.bandwidth = 400_000
 			t.Run(fmt.Sprint(line.name, "/", size), func(t *testing.T) {
@@ -162,11 +162,7 @@ func TestSlowNetworkIsSkipped(t *testing.T) {
 					near := f.worker(site{router: f.near.router}, topic, 1000, 0)
 					f.worker(site{router: f.far.router}, topic, 1000, 0)
 					f.sleep(2 * propagation)
-					s := f.newSender()
-					// A skipped interior router counts as caught up at once unless it is in the middle of a message, so the result
-					// depends on the exact number of bytes. With these frames and sizes, a skip falls within a message.
-					s.leavesMargin = true
-					f.send(s, 100, size, traits{})
+					f.send(f.newSender(), 100, size, traits{})
 					f.sleep(30 * time.Second) // the network carries 1.5 MB in that time
 					if len(near.received) != 100 || f.total(droppedSlow) == 0 {
 						t.Errorf("the local receiver got %d of 100 messages, and the other missed %d", len(near.received), f.total(droppedSlow))

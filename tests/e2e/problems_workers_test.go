@@ -236,6 +236,8 @@ func TestProblems_HungWorkerWhileOthersKeepUp(t *testing.T) {
 		}
 		wantProblems(t, "just after the timeout", r)
 		wait(35)
+		wantProblems(t, "while the job may merely be late", r)
+		wait(360)
 		const want = `hung (pipe) asks for no more jobs from "long"; an earlier message has timed out there`
 		if list := r.Inside().Problems(); len(list) != 1 || list[0].Text != want {
 			t.Errorf("the problems are %+v, want %q", list, want)

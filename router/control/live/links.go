@@ -49,6 +49,7 @@ type knownLink struct {
 	abortTimesOut bool  // the later messages have timed out, so none of them gets old enough to be stuck
 
 	timeouts    uint64    // deliveries that have timed out
+	finished    uint64    // deliveries that the receiver has accepted or rejected
 	silentSince time.Time // when the last one did, if the receiver has had no message and given no credit since; otherwise zero
 
 	tally    links.Outstanding
@@ -198,8 +199,9 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 
 // noteTimeouts updates silentSince. It is called before k.granted is updated.
 func (k *knownLink) noteTimeouts(l *links.Status, now time.Time) {
+	finished := l.Counters.Accepted + l.Counters.Rejected
 	switch {
-	case l.Credit > 0, k.tally.Deliveries > 0:
+	case l.Credit > 0, k.tally.Deliveries > 0, finished != k.finished:
 		k.silentSince = time.Time{}
 	case l.Counters.TimedOut != k.timeouts:
 		k.silentSince = now
@@ -207,6 +209,7 @@ func (k *knownLink) noteTimeouts(l *links.Status, now time.Time) {
 		k.silentSince = time.Time{}
 	}
 	k.timeouts = l.Counters.TimedOut
+	k.finished = finished
 }
 
 // blocked reports whether the link has had no credit for long. A receiver that fetches one message at a time has none

@@ -110,7 +110,7 @@ function condition(l, stuck) {
   if (l.waitsFor === "outcome") {
     return { bad, words: `has ${many(has, "message")} and has not settled ${has === 1 ? "it" : "them"} for ${duration(l.waitsSeconds)}` };
   }
-  if (l.waitsFor === "credit" && !stuck && (l.waitsSeconds ?? 0) < BUSY_SECONDS) {
+  if (l.waitsFor === "credit" && (l.waitsSeconds ?? 0) < (stuck ? 1 : BUSY_SECONDS)) {
     return { bad: 0, words: has ? `is busy with ${many(has, "message")}` : "is busy" };
   }
   if (l.waitsFor === "credit") return { bad, words: `has given no credit${since}, but messages wait for it` };

@@ -158,7 +158,7 @@ func (b *builder) checkProfiles() {
 		switch {
 		case p == nil || p.CACertFile != "":
 		case s.onlyCerts: // not an error, because the listener's health probes work without a login
-			b.warn(s.pos, "authenticatePeer is set, but clients have no way to log in; set saslUsersFile or oauthProvider in the listener, or caCertFile in sslProfile %s", quoted(p.Name))
+			b.warn(s.pos, "authenticatePeer is set, but clients have no way to log in; set saslUsersFile or oauthProvider in the listener, or set caCertFile in sslProfile %s", quoted(p.Name))
 		case s.clientCerts:
 			b.warn(s.pos, "sslProfile %s has no caCertFile, so no client can log in with a certificate; set caCertFile in the sslProfile", quoted(p.Name))
 		}

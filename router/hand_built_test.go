@@ -82,12 +82,13 @@ var refusedEdits = map[string]configEdit{
 	`proxyProfile "p": Port is not set`:                     func(c *config.Config) { c.ProxyProfiles = []config.ProxyProfile{{Name: "p"}} },
 	`authServicePlugin "s": Port is not set`:                func(c *config.Config) { c.AuthServices = []config.AuthService{{Name: "s"}} },
 
-	`address: the field Match is not set; set it to the result of address.ParsePrefix("news")`: func(c *config.Config) {
+	`address: the field Match is not set; set it to the result of ParsePrefix("news")`: func(c *config.Config) {
 		c.Addresses = append(c.Addresses, config.Address{Prefix: "news"})
 	},
-	`address "jobs/#": the Priority is 10`:       func(c *config.Config) { c.Addresses[0].Priority = 10 },
-	`address "jobs/#": Distribution is "fanout"`: func(c *config.Config) { c.Addresses[0].Distribution = "fanout" },
-	`linkRoute "r": the field Match is not set; set it to the result of address.ParsePattern("a/*")`: func(c *config.Config) {
+	`address "jobs/#": the field Match does not agree with "secret"`: func(c *config.Config) { c.Addresses[0].Prefix = "secret" },
+	`address "jobs/#": the Priority is 10`:                           func(c *config.Config) { c.Addresses[0].Priority = 10 },
+	`address "jobs/#": Distribution is "fanout"`:                     func(c *config.Config) { c.Addresses[0].Distribution = "fanout" },
+	`linkRoute "r": the field Match is not set; set it to the result of ParsePattern("a/*")`: func(c *config.Config) {
 		c.LinkRoutes[0] = config.LinkRoute{Name: "r", Pattern: "a/*"}
 	},
 	`linkRoute "routed/# OUT": Direction is "OUT"`:    func(c *config.Config) { c.LinkRoutes[0].Direction = "OUT" },

@@ -11,8 +11,8 @@
 // found out on demand ([Options].Probe).
 //
 // A program gets its Config from [LoadText] or [LoadValues], and may then change it. Only the loader
-// applies defaults and derives fields. The router ignores Address.Prefix in favour of Address.Match,
-// for example, and Vhost.Written in favour of Vhost.Groups. Vhosts have no effect without Policy.Enabled.
+// applies defaults and derives fields, such as Address.Match from Address.Prefix, and Vhost.Groups from
+// Vhost.Written. As in a file, vhosts and Policy.MaxMessageSize have no effect without Policy.Enabled.
 //
 // The package starts nothing and keeps nothing. Whoever runs a Config compares
 // a newly loaded one with it to reload.

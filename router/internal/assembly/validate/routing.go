@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -24,16 +25,25 @@ func checkDistribution(field string, d config.Distribution) error {
 	return checkChoice(field, d, config.Balanced, config.Closest, config.Multicast, config.Topic, config.Unavailable)
 }
 
-// checkMatch requires the parsed pattern. The router uses only that, and shows the prefix or pattern as it was given.
+// checkMatch requires the parsed pattern, which alone decides. A prefix or pattern that says something else would be ignored.
 func checkMatch(match address.Pattern, prefix, pattern string) error {
-	if match != (address.Pattern{}) {
+	text := cmp.Or(pattern, prefix)
+	asPrefix, _ := address.ParsePrefix(text)
+	asPattern, _ := address.ParsePattern(text)
+	var fault string
+	switch {
+	case match == address.Pattern{}:
+		fault = "is not set"
+	case text != "" && match != asPrefix && match != asPattern:
+		fault = fmt.Sprintf("does not agree with %q", text)
+	default:
 		return nil
 	}
-	parse := fmt.Sprintf("address.ParsePrefix(%q)", prefix)
+	parse := "ParsePrefix"
 	if pattern != "" {
-		parse = fmt.Sprintf("address.ParsePattern(%q)", pattern)
+		parse = "ParsePattern"
 	}
-	return fmt.Errorf("the field Match is not set; set it to the result of %s, or get the configuration from config.LoadText or config.LoadValues", parse)
+	return fmt.Errorf("the field Match %s; set it to the result of %s(%q) in sluice/router/address, or get the configuration from config.LoadText", fault, parse, text)
 }
 
 // LinkRoute checks a link route. The routes that lead to a client do not pass through the store.

@@ -29,8 +29,9 @@
 //
 //  1. Install the release, and put its bin directory first on PATH. The go command takes no overlay for the module cache, so
 //     copy a downloaded toolchain elsewhere: cp -rL "$(GOTOOLCHAIN=go1.N.P go env GOROOT)" DIRECTORY.
-//  2. Add the release to goReleases, and set SEED_REQUIRED=1. Run "go run ./tests/replay ./tests/replay", and repair the edit
-//     that it reports, until the tests pass. They check that maps survive growth and that a seed repeats its schedule.
+//  2. Add the release to goReleases in edits.go, and set SEED_REQUIRED=1. Run "go run ./tests/replay ./tests/replay". If it
+//     reports an edit that no longer matches, find where Go has moved that code, and give editGo a variant for the release.
+//     Repeat that until the tests pass. They check that maps survive growth and that a seed repeats its schedule.
 //  3. Compare the packages runtime, internal/runtime/maps, sync and testing/synctest with the previous release. Look for new
 //     calls of rand and cheaprand, new ways to queue a goroutine, and new wait reasons that seededStatus must count as blocking.
 //  4. Run "go run ./tests/replay ./tests/guarantees -run '^TestMixed$' -mixed.seeds=8 -mixed.twice=8". It runs each seed twice

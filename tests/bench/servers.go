@@ -19,6 +19,9 @@ import (
 // startTimeout allows for RabbitMQ on a busy machine.
 const startTimeout = time.Minute
 
+// maxDispatchAddresses keeps Qpid Dispatch out of the fleet workloads, whose addresses it does not all reach within stepTimeout.
+const maxDispatchAddresses = 10_000
+
 const (
 	qpidDispatch = "Qpid Dispatch"
 	baselineName = "baseline"
@@ -123,7 +126,7 @@ func (s *server) supports(w workload) bool {
 		// Its nodes would learn each other's addresses and bypass the simulated link.
 		return !w.topology.hasSeveralNodes() || w.rtt == 0
 	case dispatchServer:
-		return w.topology != edgeToEdge // setting up that many addresses exceeds stepTimeout
+		return w.pattern != oneWay || w.addresses <= maxDispatchAddresses
 	case externalServer:
 		return w.topology == single && w.addresses == 1
 	case sluiceServer:

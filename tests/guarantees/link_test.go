@@ -37,6 +37,7 @@ type link struct {
 	// For sending.
 	presettled   bool
 	settlesLast  bool            // it says so only in the last frame
+	shortFrames  bool            // it reserves the upper bound for a transfer's fields, as a router does
 	offset       int             // bytes sent of the current delivery
 	next         func() *message // returns nil if there is nothing to send
 	onSent       func(*message)  // optional
@@ -159,6 +160,9 @@ func (l *link) transmit() {
 		m := l.current
 		t.HasSettled = t.HasSettled || l.settlesLast
 		n := min(m.length()-l.offset, raw.FullPayload(c.frame, t))
+		if l.shortFrames {
+			n = min(n, c.frame-frames.TransferOverhead(&t))
+		}
 		t.More = l.offset+n < m.length()
 		if l.settlesLast {
 			t.Settled = !t.More

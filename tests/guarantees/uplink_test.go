@@ -67,6 +67,7 @@ func TestAnonymousAtEdgeIsHeldBack(t *testing.T) {
 						base, each, senders := buffers.InUse(), offered/bytes, 2
 						for nth := range senders {
 							s := r.readySender(r.near, "")
+							s.shortFrames = true // the bound is for these; reads split full frames elsewhere, which takes up to 5% more
 							for i := range each {
 								sendTo(s, 1, bytes, to(i))
 								// Only the second sends in a burst. The schedule then decides where reads split its messages,

@@ -59,7 +59,16 @@ vhost:
       tools: {users: anonymous, remoteHosts: 127.0.0.0/8, sources: "*", targets: "*", allowDynamicSource: true}
 `
 	must(s.t, os.WriteFile(filepath.Join(s.home, "mesh.yaml"), fmt.Appendf(nil, text, prefix), 0o600))
+	s.awaitSites()
 	s.run("mesh apply mesh.yaml --yes")
+}
+
+// awaitSites waits until all sites answer the CA's requests, which they do a moment after they have begun to route messages.
+func (s *caSite) awaitSites() {
+	harness.Eventually(harness.Patience, func() bool {
+		out, err := s.try("mesh apply mesh.yaml --dry-run")
+		return !strings.Contains(fmt.Sprint(out, err), "offline")
+	})
 }
 
 // Pods redeem their tokens, and take the mesh's users and policy while they run. Their volumes let them restart while the
@@ -118,6 +127,7 @@ mesh:
 
 	paris.start()
 	add(2)
+	paris.awaitSites()
 	paris.await(bench("2", "0", "billing"))
 
 	// A pod that has lost its volume joins again under the same name.
@@ -125,6 +135,7 @@ mesh:
 	delete(c.claims, "site-sluice-1")
 	paris.run("mesh revoke west-sluice-1")
 	add(1)
+	paris.awaitSites() // more than five refused logins would be a lasting problem
 	paris.await(bench("2", "1", "billing"))
 	paris.await("stat problems --all --url " + operators)
 }

@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"sluice/tests/harness/slow"
 )
 
 // An upgrade would replace the packaged configuration if it changed, or stop to ask about it. The post-install scripts
@@ -32,6 +34,11 @@ func TestPackagedConfigurationIsUnchanged(t *testing.T) {
 func TestNewInstallationsGetLargeFramesIfMemoryAllows(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the scripts need GNU sed and sha256sum")
+	}
+	for _, tool := range []string{"sh", "sed", "sha256sum"} {
+		if _, err := exec.LookPath(tool); err != nil {
+			slow.Missing(t, tool)
+		}
 	}
 	for _, c := range []struct {
 		script, arguments string

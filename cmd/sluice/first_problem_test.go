@@ -427,6 +427,8 @@ func policyWithout(denied string) []config.Vhost {
 		g.MaxReceivers = 0
 	case "management":
 		g.Targets = []string{"_topo/*", "jobs"}
+	case "other routers":
+		g.Targets = []string{"jobs"}
 	}
 	return []config.Vhost{{Hostname: "$default", MaxConnections: 100, PerUser: 100, PerHost: 100, Groups: []config.Group{g}}}
 }

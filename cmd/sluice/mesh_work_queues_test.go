@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/router"
@@ -102,4 +103,21 @@ func TestConfinedSitesShareNoSubscriptions(t *testing.T) {
 			t.Errorf("%s: group %q may join shared subscriptions", file, group)
 		}
 	}
+}
+
+// A site that may not ask other routers shows its own share of the queues, and says where the totals can be read.
+func TestQueuesAtConfinedSite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPlant(t, true, "other routers")
+		defer p.close()
+		table, notes := p.sluice("E", "stat", "queues")
+		if !strings.Contains(table, "\njobs ") {
+			t.Errorf("the queue is missing:\n%s", table)
+		}
+		for _, want := range []string{"; run the command at an interior router\n", "at router E are counted\n"} {
+			if !strings.Contains(notes, want) {
+				t.Errorf("%q is missing:\n%s", want, notes)
+			}
+		}
+	})
 }

@@ -160,10 +160,12 @@ var ErrUnlisted = errors.New("the other routers cannot be listed from here")
 // whyAlone says why no other router is known. It returns nil if there are none.
 func (d *Directory) whyAlone(ctx context.Context) error {
 	d.looked = false // a watch asks again, and they may be reachable then
-	if d.unlisted != nil && d.mode != "standalone" {
+	switch {
+	case d.unlisted != nil && d.mode == "edge":
+		return fmt.Errorf("%w: %w; run the command at an interior router", ErrUnlisted, d.unlisted)
+	case d.unlisted != nil && d.mode != "standalone":
 		return fmt.Errorf("%w: %w", ErrUnlisted, d.unlisted)
-	}
-	if d.mode != "edge" {
+	case d.mode != "edge":
 		return nil
 	}
 	connector, err := first(ctx, d.here, "connector", func(c map[string]any) bool { return c["role"] == "edge" }, "role")

@@ -124,7 +124,7 @@ func routerList(ids []string) string {
 	return "routers " + strings.Join(ids, ", ")
 }
 
-// askForQueues asks all routers at the same time. It returns the error of each, and leaves those that fail out of the totals.
+// askForQueues asks all routers at the same time. It returns the error of each router. The totals omit the routers that fail.
 func askForQueues(ctx context.Context, routers []Router, findAbsent bool) (*queueTotals, []error) {
 	totals := &queueTotals{
 		addresses: make(map[string]*addressTotal), sections: make(map[address.Pattern]section),

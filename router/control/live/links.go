@@ -50,7 +50,7 @@ type knownLink struct {
 
 	timeouts    uint64    // deliveries that have timed out
 	finished    uint64    // deliveries that the receiver has accepted or rejected
-	silentSince time.Time // when the last one did, if the receiver has had no message and given no credit since; otherwise zero
+	silentSince time.Time // the time of the last timeout, if the receiver has had no message and given no credit since; otherwise zero
 
 	tally    links.Outstanding
 	next     time.Time // since when the oldest message of tally is the next one to be answered

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/cmd/internal/command/commandtest"
 	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/router/control/enroll"
@@ -107,6 +108,7 @@ func TestConfinedSitesShareNoSubscriptions(t *testing.T) {
 
 // A site that may not ask other routers shows its own share of the queues, and says where the totals can be read.
 func TestQueuesAtConfinedSite(t *testing.T) {
+	commandtest.StartSignalHandling()
 	synctest.Test(t, func(t *testing.T) {
 		p := newPlant(t, true, "other routers")
 		defer p.close()

@@ -270,6 +270,7 @@ func testRPM(t *testing.T) {
 
 		# An upgrade leaves an unedited configuration as it is.
 		rpm --nodeps -i old.rpm
+		cp $conf before.conf
 		rpm --nodeps -U new.rpm
-		fails grep idleTimeoutSeconds $conf`)
+		cmp $conf before.conf`)
 }

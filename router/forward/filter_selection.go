@@ -102,7 +102,7 @@ func (x *selection) add(dest *Destination) (changed bool) {
 func (x *selection) remove(dest *Destination) (changed bool) {
 	changed = x.countAll(dest, -1)
 	if c := dest.wants; c != nil && c.slow {
-		c.slow, x.slowDests = false, x.slowDests.Without(nil, dest)
+		c.slow, x.slowDests = false, filter.Without(x.slowDests, nil, dest)
 	}
 	return changed
 }
@@ -145,9 +145,9 @@ func (x *filterIndex) index(dest *Destination, f *filter.Filter, n int) {
 // changeSet returns set with the member s added under the filter f (n = 1), or removed (n = -1).
 func changeSet[T comparable](set *filter.Set[T], f *filter.Filter, s T, n int) *filter.Set[T] {
 	if n > 0 {
-		return set.With(f, s)
+		return filter.With(set, f, s)
 	}
-	return set.Without(f, s)
+	return filter.Without(set, f, s)
 }
 
 // announced reports whether this router announces s to the other routers of the mesh: it is a local link, and is not

@@ -7,6 +7,7 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/buffers"
+	"sluice/router/internal/addressing/filter"
 )
 
 // This file keeps costly filters from delaying an address indefinitely. Messages whose filters are too costly to evaluate on
@@ -285,9 +286,9 @@ func (x *filterIndex) setSlow(dest *Destination, slow bool) {
 		x.index(dest, f, 1)
 	}
 	if slow {
-		x.slowDests = x.slowDests.With(nil, dest)
+		x.slowDests = filter.With(x.slowDests, nil, dest)
 	} else {
-		x.slowDests = x.slowDests.Without(nil, dest)
+		x.slowDests = filter.Without(x.slowDests, nil, dest)
 	}
 }
 

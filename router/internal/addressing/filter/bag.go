@@ -17,18 +17,20 @@ type bag[V comparable] struct {
 	children *[1 << trieBits]bag[V] // by the hash of the value; nil in a leaf
 }
 
-func (b bag[V]) with(v V) bag[V]    { return b.add(v, 0) }
-func (b bag[V]) without(v V) bag[V] { return b.remove(v, 0) }
+// The operations that change a bag or a Set are functions, because Go compiles every method of a generic type again in each
+// package that can reach the type.
 
-// replaceIn returns b with next in place of old. If old is zero it only adds, and if next is zero it only removes. It is
-// not a method, because Go compiles every method of a generic type again in each package that can reach the type.
+func addTo[V comparable](b bag[V], v V) bag[V]      { return addAt(b, v, 0) }
+func removeFrom[V comparable](b bag[V], v V) bag[V] { return removeAt(b, v, 0) }
+
+// replaceIn returns b with next in place of old. If old is zero it only adds, and if next is zero it only removes.
 func replaceIn[V comparable](b bag[V], old, next V) bag[V] {
 	var zero V
 	if old != zero {
-		b = b.without(old)
+		b = removeFrom(b, old)
 	}
 	if next != zero {
-		b = b.with(next)
+		b = addTo(b, next)
 	}
 	return b
 }
@@ -37,7 +39,7 @@ func childIndex[V comparable](v V, shift int) uint64 {
 	return maphash.Comparable(seed, v) >> shift & trieMask
 }
 
-func (b bag[V]) add(v V, shift int) bag[V] {
+func addAt[V comparable](b bag[V], v V, shift int) bag[V] {
 	if b.children == nil && (b.len < maxLeaf || shift >= 64) {
 		return bag[V]{len: b.len + 1, values: slices.Concat(b.values, []V{v})}
 	}
@@ -47,12 +49,12 @@ func (b bag[V]) add(v V, shift int) bag[V] {
 	}
 	for _, v := range append(slices.Clip(b.values), v) {
 		i := childIndex(v, shift)
-		children[i] = children[i].add(v, shift+trieBits)
+		children[i] = addAt(children[i], v, shift+trieBits)
 	}
 	return bag[V]{len: b.len + 1, children: &children}
 }
 
-func (b bag[V]) remove(v V, shift int) bag[V] {
+func removeAt[V comparable](b bag[V], v V, shift int) bag[V] {
 	if b.children == nil {
 		if i := slices.Index(b.values, v); i >= 0 {
 			return bag[V]{len: b.len - 1, values: slices.Concat(b.values[:i], b.values[i+1:])}
@@ -60,7 +62,7 @@ func (b bag[V]) remove(v V, shift int) bag[V] {
 		return b
 	}
 	children, i := *b.children, childIndex(v, shift)
-	children[i] = children[i].remove(v, shift+trieBits)
+	children[i] = removeAt(children[i], v, shift+trieBits)
 	if children[i].len == b.children[i].len {
 		return b
 	}

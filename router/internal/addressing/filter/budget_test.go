@@ -39,7 +39,7 @@ func TestLimit(t *testing.T) {
 func TestCursor(t *testing.T) {
 	var s *Set[int]
 	for i, text := range []string{"a = 1", "a = 2", "s LIKE '%b%'", "s LIKE '%b%'", "s LIKE '%x%'", ""} {
-		s = s.With(mustParse(t, formSelector, text), i)
+		s = With(s, mustParse(t, formSelector, text), i)
 	}
 	m := open(t, withProperties("s", "abc", "a", int32(1)))
 	var c Cursor[int]
@@ -53,7 +53,7 @@ func TestCursor(t *testing.T) {
 	}
 	var steps [6]float64
 	for range 2 {
-		s.With(nil, 5).TakeSteps(func(member int, n float64) { steps[member] += n })
+		With(s, nil, 5).TakeSteps(func(member int, n float64) { steps[member] += n })
 	}
 	if steps != [6]float64{10, 0, 5, 5, 10, 0} {
 		t.Errorf("steps: %v", steps)
@@ -66,7 +66,7 @@ func BenchmarkCompileLongest(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			text := strings.Repeat(term, (MaxLength-8)/len(term)) + "a = 1"
 			for b.Loop() {
-				(*Set[int])(nil).With(mustParse(b, formSelector, text), 1)
+				With(nil, mustParse(b, formSelector, text), 1)
 			}
 		})
 	}

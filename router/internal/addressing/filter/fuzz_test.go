@@ -12,7 +12,7 @@ func checkFilter(t *testing.T, f *Filter, m *Message) {
 	if decoded.Match(m) != f.Match(m) {
 		t.Fatalf("%v changes its meaning when decoded", f)
 	}
-	checkSet(t, (*Set[*Filter])(nil).With(f, f).With(decoded, decoded), []*Filter{f, decoded}, m)
+	checkSet(t, With(With(nil, f, f), decoded, decoded), []*Filter{f, decoded}, m)
 }
 
 func fuzzExpression(f *testing.F, form form, rules []rule) {

@@ -50,7 +50,7 @@ func TestStepLimit(t *testing.T) {
 		if got := f.Match(m); got != want || m.steps > MaxSteps+MaxLength {
 			t.Errorf("%.20s: result %d after %d steps", pattern, got, m.steps)
 		}
-		s := (*Set[int])(nil).With(f, 1)
+		s := With(nil, f, 1)
 		if _, costly := s.Match(m, nil, nil); (len(costly) == 1) != (want == TooCostly) {
 			t.Errorf("%.20s: too costly in a set: %v", pattern, costly)
 		}
@@ -75,7 +75,7 @@ func ruleSet(t testing.TB) (s *Set[*Filter]) {
 		for _, r := range rules {
 			for _, text := range split(r.yes) {
 				f := mustParse(t, form, text)
-				s = s.With(f, f)
+				s = With(s, f, f)
 			}
 		}
 	}

@@ -17,16 +17,16 @@ func membersOf[T comparable](g *group) *bag[T] { return g.members.(*bag[T]) }
 
 // With returns s with member added under f, which may be nil. A member may be
 // added any number of times, and is returned once for each that matches.
-func (s *Set[T]) With(f *Filter, member T) *Set[T] {
-	return s.change(f, func(members bag[T]) bag[T] { return members.with(member) })
+func With[T comparable](s *Set[T], f *Filter, member T) *Set[T] {
+	return editSet(s, f, func(members bag[T]) bag[T] { return addTo(members, member) })
 }
 
 // Without undoes one With of member and an equal filter, if there was one.
-func (s *Set[T]) Without(f *Filter, member T) *Set[T] {
-	return s.change(f, func(members bag[T]) bag[T] { return members.without(member) })
+func Without[T comparable](s *Set[T], f *Filter, member T) *Set[T] {
+	return editSet(s, f, func(members bag[T]) bag[T] { return removeFrom(members, member) })
 }
 
-func (s *Set[T]) change(f *Filter, edit func(bag[T]) bag[T]) *Set[T] {
+func editSet[T comparable](s *Set[T], f *Filter, edit func(bag[T]) bag[T]) *Set[T] {
 	var next Set[T]
 	if s != nil {
 		next = *s
@@ -35,7 +35,7 @@ func (s *Set[T]) change(f *Filter, edit func(bag[T]) bag[T]) *Set[T] {
 		next.unfiltered = edit(next.unfiltered)
 		next.len += next.unfiltered.len - s.Unfiltered()
 	} else {
-		next.changeGroup(f, edit)
+		changeGroup(&next, f, edit)
 	}
 	if next.len == 0 {
 		return nil
@@ -44,7 +44,7 @@ func (s *Set[T]) change(f *Filter, edit func(bag[T]) bag[T]) *Set[T] {
 }
 
 // changeGroup modifies s, which is not yet shared, but nothing that it points to.
-func (s *Set[T]) changeGroup(f *Filter, edit func(bag[T]) bag[T]) {
+func changeGroup[T comparable](s *Set[T], f *Filter, edit func(bag[T]) bag[T]) {
 	old := s.groups.find(f)
 	next := &group{filter: f}
 	before := bag[T]{}

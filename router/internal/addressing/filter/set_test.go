@@ -43,10 +43,10 @@ func TestSetAgreesWithItsFilters(t *testing.T) {
 			if g.IntN(50) == 0 {
 				f = nil
 			}
-			s, filters = s.Without(f, new(Filter)).With(f, f), append(filters, f)
+			s, filters = With(Without(s, f, new(Filter)), f, f), append(filters, f)
 		} else {
 			at := g.IntN(len(filters))
-			s = s.Without(roundTrip(t, filters[at]), filters[at])
+			s = Without(s, roundTrip(t, filters[at]), filters[at])
 			filters = slices.Delete(filters, at, at+1)
 		}
 		_, m := g.message(t)
@@ -60,7 +60,7 @@ func TestSetAgreesWithItsFilters(t *testing.T) {
 
 func numberedSet(t testing.TB, format string, n int) (s *Set[int]) {
 	for i := range n {
-		s = s.With(mustParse(t, formSelector, fmt.Sprintf(format, i)), i)
+		s = With(s, mustParse(t, formSelector, fmt.Sprintf(format, i)), i)
 	}
 	return s
 }
@@ -70,7 +70,7 @@ func TestSetEvaluatesFewFilters(t *testing.T) {
 	for _, format := range []string{"id = %d", "%d = id", "type = 'order' AND id = %d", "name IN ('n%d', 'x')", "id = -1 OR id = %d",
 		"id BETWEEN %[1]d AND %[1]d.5", "id >= %[1]d AND id < %[1]d.5", "%[1]d.5 > id AND type = 'order' AND %[1]d <= id", "id > 0 AND name = 'n%d'",
 		"id < -1 OR id = 'x' OR id BETWEEN %[1]d AND %[1]d.5", "type = 'order' AND id = %[1]d OR type = 'order' AND id = -1%[1]d", "name LIKE 'n%02d%%'"} {
-		s := numberedSet(t, format, 100).With(mustParse(t, formSelector, fmt.Sprintf(format, 17)), -17)
+		s := With(numberedSet(t, format, 100), mustParse(t, formSelector, fmt.Sprintf(format, 17)), -17)
 		evaluated := 0
 		s.candidates(m, func(*group) bool { evaluated++; return true })
 		if got, _ := s.Match(m, nil, nil); !slices.Equal(got, []int{17, -17}) || evaluated > 2 {
@@ -115,10 +115,10 @@ func TestIndexAgreesWithItsFilters(t *testing.T) {
 		if i < steps && (len(filters) == 0 || g.IntN(5) > 0) {
 			in := pick(g, formSelector, formSQL)
 			f := mustParse(t, in, pick(g, g.rangeCondition(in, 0), g.rangeCondition(in, 3), g.rangeCondition(in, 3), "a > 1", "c <> 1"+g.word(9, "0", "1"), fmt.Sprint("rare", i, " > 0")))
-			s, filters = s.With(f, f), append(filters, f)
+			s, filters = With(s, f, f), append(filters, f)
 		} else {
 			at := g.IntN(len(filters))
-			s = s.Without(filters[at], filters[at])
+			s = Without(s, filters[at], filters[at])
 			filters = slices.Delete(filters, at, at+1)
 		}
 		if i%(steps/rounds(steps)) != 0 {
@@ -146,8 +146,8 @@ func TestBagAgreesWithSlice(t *testing.T) {
 		v := pick(g, 0, g.IntN(300), g.IntN(300))
 		at, found := slices.BinarySearch(want, v)
 		if i < 1000 && g.IntN(4) > 0 {
-			b, want = b.with(v), slices.Insert(want, at, v)
-		} else if b = b.without(v); found {
+			b, want = addTo(b, v), slices.Insert(want, at, v)
+		} else if b = removeFrom(b, v); found {
 			want = slices.Delete(want, at, at+1)
 		}
 		sorted := func(b bag[int]) []int { return slices.Sorted(slices.Values(b.appendTo(nil))) }
@@ -170,7 +170,7 @@ func crowd(t testing.TB, format string, n int) (s *Set[int], filters []*Filter) 
 			arg = ""
 		}
 		f := mustParse(t, formSelector, fmt.Sprintf(format, arg))
-		s, filters = s.With(f, i), append(filters, f)
+		s, filters = With(s, f, i), append(filters, f)
 	}
 	return s, filters
 }
@@ -182,7 +182,7 @@ func TestChangeCopiesLittle(t *testing.T) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		for i, f := range filters {
-			s.Without(f, i)
+			Without(s, f, i)
 		}
 		runtime.ReadMemStats(&after)
 		if each := (after.TotalAlloc - before.TotalAlloc) / n; each > 2*n { // a quarter of a list of pointers
@@ -206,7 +206,7 @@ func BenchmarkCrowd(b *testing.B) {
 			})
 			b.Run(fmt.Sprint("remove/", c[0], "/", n), func(b *testing.B) {
 				for i := 0; b.Loop(); i++ {
-					s.Without(filters[i%n], i%n)
+					Without(s, filters[i%n], i%n)
 				}
 			})
 		}
@@ -236,6 +236,6 @@ func BenchmarkMatch(b *testing.B) {
 func BenchmarkCompileAndAdd(b *testing.B) {
 	s := numberedSet(b, "id = %d", 10_000)
 	for b.Loop() {
-		s.With(mustParse(b, formSelector, "id = -1 AND weight > 2500"), 0)
+		With(s, mustParse(b, formSelector, "id = -1 AND weight > 2500"), 0)
 	}
 }

@@ -27,18 +27,18 @@ func (d *Delivery) TakeOffLink() {
 	if !d.Settled() || d.places(1) > 0 { // one that a later transfer has settled has given its place back then
 		d.from.open.Add(-1)
 	}
-	d.offLink.Store(true)
+	d.flags.Or(offLink)
 	d.from.bytes.Add(-d.uncount())
 }
 
 // OffLink tells whether TakeOffLink has been called.
-func (d *Delivery) OffLink() bool { return d.offLink.Load() }
+func (d *Delivery) OffLink() bool { return d.hasFlag(offLink) }
 
 // HandlePost implements transport.PostHandler: the receiver has had the delivery for
 // too long.
 func (d *Delivery) HandlePost(*transport.Post) {
-	if !d.Settled() && !d.offLink.Load() {
-		d.offLink.Store(true)
+	if !d.Settled() && !d.hasFlag(offLink) {
+		d.flags.Or(offLink)
 		d.from.countDone(1)
 	}
 	d.Release()

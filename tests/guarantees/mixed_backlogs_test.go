@@ -112,8 +112,8 @@ func (m *mixed) acceptedJobsMeetShutdown() {
 	m.stopRouterAt(slices.Index(m.live, p.sites[0].router), "shuts down", func(r *bubble.Router) { m.unlocked(r.Stop) })
 	if handsOver && reachable {
 		m.sleep(11 * time.Second) // the shutdown's timeout
-		p.receive(p.sites[1], savedQueue, 100)
-		p.receive(p.sites[1], stoppedQueue, 100)
+		p.receiveEverywhere(savedQueue)
+		p.receiveEverywhere(stoppedQueue)
 	}
 	saved := func() bool { return !slices.ContainsFunc(p.ledger.messages, isUnfinished) }
 	switch {
@@ -122,6 +122,52 @@ func (m *mixed) acceptedJobsMeetShutdown() {
 		m.coverage["accepted jobs saved at a shutdown"] += n
 	default:
 		m.violation(p.rule, "%v: %s", p, p.ledger.status())
+	}
+	p.await(func() bool { return true })
+}
+
+// receiveEverywhere attaches a worker at each running router. The stop of a router may split the mesh, and either part may have
+// taken its jobs over.
+func (p *probe) receiveEverywhere(address string) {
+	for _, router := range p.m.live {
+		p.receive(site{router: router}, address, 100)
+	}
+}
+
+// stoppedOrderedQueue is the singleActive queue of orderedJobsMeetShutdown.
+const stoppedOrderedQueue = "stoppedInOrder"
+
+// orderedJobsMeetShutdown stops a router whose accepted jobs are with a single active worker at another router, once in a run.
+// That worker finishes none, and leaves before or after the stop. Its successor must get all jobs.
+func (m *mixed) orderedJobsMeetShutdown() {
+	const n, rule = 20, "a shutdown saves ordered jobs"
+	if m.repair != nil || slices.ContainsFunc(m.probes, func(p *probe) bool { return p.rule == rule }) {
+		return
+	}
+	p := m.startProbe(rule, 2)
+	p.queue = stoppedOrderedQueue
+	hasNeighbour := p.sites[1].router.Inside().Network != nil && !m.memoryLimit && !m.squeezed
+	w := p.receive(p.sites[1], stoppedOrderedQueue, pick(m.rng, []int{1, 5, 100}))
+	w.jobTime = time.Hour
+	m.sleep(2*m.propagation() + maxHarmlessStall)
+	s := p.send(p.connect(p.sites[0]), stoppedOrderedQueue, n)
+	s.autoClose = true
+	m.sleep(2 * m.propagation())
+	reachable := hasNeighbour && s.sent == n && p.sites[0].router != p.sites[1].router && !m.disrupted(p.begin, time.Now())
+	if m.rng.IntN(2) == 0 {
+		w.conn.abort()
+	}
+	m.stopRouterAt(slices.Index(m.live, p.sites[0].router), "shuts down", func(r *bubble.Router) { m.unlocked(r.Stop) })
+	m.sleep(11 * time.Second) // the shutdown's timeout
+	w.conn.abort()
+	if reachable {
+		m.sleep(2 * time.Second) // for the sweep that releases jobs without a worker
+		p.receiveEverywhere(stoppedOrderedQueue)
+		if m.eventually(2*time.Minute, func() bool { return !slices.ContainsFunc(p.ledger.messages, isUnfinished) }) {
+			m.coverage["ordered jobs saved at a shutdown"] += n
+		} else {
+			m.violation(p.rule, "%v: %s", p, p.ledger.status())
+		}
 	}
 	p.await(func() bool { return true })
 }

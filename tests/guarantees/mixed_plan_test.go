@@ -192,6 +192,7 @@ func (p *plan) options(id string) bubble.Options {
 	rule(failFast, func(a *config.Address) { a.WithoutReceiver = "release" })
 	rule(stallingPrefix, func(a *config.Address) { a.SingleActive, a.UnsettledTimeout = true, mixedUnsettledTimeout })
 	rule(stoppedQueue, func(a *config.Address) { a.WorkQueue, a.AcceptWhen, a.DeadLetterAddress = true, "queued", savedQueue })
+	rule(stoppedOrderedQueue, func(a *config.Address) { a.SingleActive, a.AcceptWhen = true, "queued" })
 	rule(savedQueue, func(a *config.Address) { a.WorkQueue = true })
 	rule("near", func(a *config.Address) { a.Distribution = config.Closest })
 	rule("again", func(a *config.Address) { a.Redeliver = true })

@@ -156,6 +156,7 @@ func (m *mixed) stir() {
 	add(m.backlogs, 1, m.fleetGetsCommands)
 	add(m.backlogs && m.shutdowns, 1, m.backlogMeetsShutdown)
 	add(m.acceptQueued && m.shutdowns, 3, m.acceptedJobsMeetShutdown)
+	add(m.acceptQueued && m.shutdowns, 2, m.orderedJobsMeetShutdown)
 	add(m.singleActive, 1, m.activeReceiverHangs)
 	add(m.tenants, 1, m.tenantsShareNames)
 	add(m.policy, 1, m.senderIsDenied)

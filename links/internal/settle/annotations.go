@@ -22,6 +22,7 @@ const (
 	KeyGone      = "x-opt-sluice.gone"      // the reply address has ended permanently (Gone)
 	keyUnmatched = "x-opt-sluice.unmatched" // no receiver's filter has selected the message (Unmatched)
 	KeyTimedOut  = "x-opt-sluice.timed-out" // a worker has not settled the job in time (TimedOut)
+	KeyInherit   = "x-opt-sluice.inherit"   // from the sender: its router stops, and asks the receiver to keep the job
 
 	// The value is a ulong. These keys are sent only to routers with Peer.Redelivers. Version 0.6 ignores KeyHangs.
 	keyWorkers    = "x-opt-sluice.workers"    // identifies the workers (receivers) that have refused the message

@@ -7,7 +7,8 @@
 //	             their outcomes, and each client is disconnected when it has none (connections.go, activity.go). The jobs that no
 //	             sender would resend go to a worker, a reader of dead letters or a neighbour (fate.go, jobs.go, queue.go, offer.go).
 //	withdraw     Other routers learn that no routes lead through this router, and messages in transit pass.
-//	hand over    If jobs are left, the workers give up those that they hold, and the neighbours take all of them.
+//	hand over    If jobs are left, the workers give up those that they hold, and the neighbours take all of them. Other
+//	             routers inherit the jobs that cannot be taken back from them.
 //	disconnect   What is lost is logged (report.go), and the remaining connections are closed.
 //
 // Each phase ends as soon as it has nothing left to do, so an idle router stops at once. Everything here runs in one goroutine,

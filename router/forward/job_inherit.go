@@ -1,0 +1,47 @@
+package forward
+
+import (
+	"sort"
+
+	"sluice/links"
+)
+
+// A job that a work queue has inherited from a stopping router (links/job_inherit.go) still has the provenance with which it
+// arrived, and that restricts its destinations. The queue lifts the restrictions when the job comes back from a worker, or in
+// the next sweep if the job is queued.
+
+// adopt lifts the restrictions of a single job that is in no queue, if it is inherited.
+func (a lockedAddress) adopt(d *links.Delivery) {
+	if d.Job().AwaitsAdoption() {
+		d.Job().Adopt(knownName(a.Key), a.phase())
+	}
+}
+
+// adoptQueued adopts the queued jobs that are inherited, and reports whether there were any. They move under one lock, so that
+// none of them can overtake another.
+func (a lockedAddress) adoptQueued() bool {
+	if !a.keepsJobs() {
+		return false
+	}
+	var jobs []entry
+	for q := range a.queues {
+		if q.count == 0 || !q.head().Job().AwaitsAdoption() {
+			continue
+		}
+		q.entries.Remove(func(e *entry) bool {
+			if !e.d.Job().AwaitsAdoption() {
+				return false
+			}
+			a.waits.left(q, e, a.remote)
+			eachMessage(e.d, nil, func(one *links.Delivery) {
+				a.adopt(one)
+				a.enterJob(one)
+				jobs = append(jobs, newEntry(one))
+			})
+			return true
+		})
+	}
+	sort.SliceStable(jobs, func(i, j int) bool { return jobs[i].d.Before(jobs[j].d) })
+	a.requeue(jobs, a.queueOf, nil)
+	return len(jobs) > 0
+}

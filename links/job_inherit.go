@@ -11,30 +11,49 @@ import (
 // a queue with a single active worker would be repeated out of order. Instead it asks the router that has the job to inherit
 // it, which means to become its first router without moving it.
 //
-// The request is an unsettled disposition from the sender's side, with the state inheritRequest. A router that only forwards
-// the message passes the request on. The first router whose work queue has the job answers accepted. A router of 0.7 or
-// earlier ignores the request.
+// The request is an unsettled disposition from the sender's side, with one of the states below. A router that only forwards the
+// message passes the request on. The first router whose work queue has the job answers accepted, unless it is stopping too. A
+// request that arrives before its job is ignored, so the stopping router repeats it. A router of 0.7 or earlier ignores it always.
 //
-// The request arrives on the sender's connection, while an address or an outgoing link owns the delivery. So it only sets the
-// atomic flag inherited, and the address completes the change with Adopt.
+// The request arrives on the sender's connection, while an address or an outgoing link owns the delivery. So it only sets an
+// atomic flag, and the address completes the change with Adopt. The flag applies to a whole run (run.go), which in rare cases also
+// has a job whose sender waits and will resend it. That job then runs twice.
 
-var inheritRequest = settle.Modified(false, settle.KeyInherit)
+var (
+	inheritJob        = settle.Modified(false, settle.KeyInherit)
+	inheritDeadLetter = settle.Modified(false, settle.KeyInheritDeadLetter)
+)
+
+// An Inheritor is an Address that can inherit jobs.
+type Inheritor interface {
+	// InheritsJobs reports whether it does so now. It is called under the lock of a sender's connection.
+	InheritsJobs() bool
+}
 
 // LeaveJobs asks the router at the other end of the link to inherit the unsettled jobs that would end with this router, if
-// selects returns true for their queue. It asks once for each job, and then calls asked with the queue, the sender's connection
-// and the number of jobs. It reports whether some jobs have no answer yet. It is called under the lock of the link's connection.
-func (s *Sender) LeaveJobs(selects func(queue Address) bool, asked func(queue Address, sender *transport.Conn, n int)) (unanswered bool) {
-	s.eachJobToLeave(func(c *Copy) {
+// selects returns true for their queue. The first time that it asks for some jobs, it calls asked with their queue, their sender's
+// connection and their number. It asks again only if repeat is set. It reports whether some jobs have no answer yet, and is called
+// under the lock of the link's connection.
+func (s *Sender) LeaveJobs(selects func(queue Address) bool, repeat bool, asked func(Address, *transport.Conn, int)) (unanswered bool) {
+	s.eachJobToLeave(func(c *Copy, id amqp.DeliveryNumber, n int) {
 		if !selects(c.home()) {
 			return
 		}
 		unanswered = true
-		if c.left || !c.d.Settled() { // a sender that is still there would take the answer for a worker's
+		if !c.d.Settled() { // a sender that is still there would take the answer for a worker's
 			return
 		}
-		c.left = true
-		c.requestInherit(0, amqp.DeliveryNumber(c.d.n-1))
-		asked(c.home(), c.d.from.Conn(), int(c.n))
+		if repeat || !c.left {
+			request := inheritJob
+			if c.d.deadLetter {
+				request = inheritDeadLetter
+			}
+			s.Session().Dispose(amqp.RoleSender, id, n, false, request)
+		}
+		if !c.left {
+			c.left = true
+			asked(c.home(), c.d.from.Conn(), int(c.n))
+		}
 	})
 	return unanswered
 }
@@ -42,21 +61,21 @@ func (s *Sender) LeaveJobs(selects func(queue Address) bool, asked func(queue Ad
 // WaitingSenders calls add for the connections that have to end before LeaveJobs can leave their jobs. It is called under the
 // lock of the link's connection.
 func (s *Sender) WaitingSenders(add func(*transport.Conn)) {
-	s.eachJobToLeave(func(c *Copy) {
+	s.eachJobToLeave(func(c *Copy, _ amqp.DeliveryNumber, _ int) {
 		if !c.d.Settled() {
 			add(c.d.from.Conn())
 		}
 	})
 }
 
-func (s *Sender) eachJobToLeave(f func(*Copy)) {
+func (s *Sender) eachJobToLeave(f func(c *Copy, id amqp.DeliveryNumber, n int)) {
 	if s.gone || s.ep == nil || !s.leadsToSluiceRouter() {
 		return
 	}
-	s.Session().SentOn(s, func(_ amqp.DeliveryNumber, _ int, u transport.Unsettled) bool {
+	s.Session().SentOn(s, func(id amqp.DeliveryNumber, n int, u transport.Unsettled) bool {
 		c := u.(*Copy)
 		if c.state == copySent && c.told == 0 && c.heir() == nil && c.d.Job().EndsWithRouter() {
-			f(c)
+			f(c, id, n)
 		}
 		return false
 	})
@@ -64,32 +83,52 @@ func (s *Sender) eachJobToLeave(f func(*Copy)) {
 
 func (s *Sender) leadsToSluiceRouter() bool { return s.peer.Router && s.peer.MeshCredit }
 
-// requestInherit sends the request for those of the copy's unsettled messages that have the indexes first to last in their
+// passRequestOn sends a request for those of the copy's unsettled messages that have the indexes first to last in their
 // delivery. It is called under the lock of the outgoing link's connection.
-func (c *Copy) requestInherit(first, last amqp.DeliveryNumber) {
-	if c.state != copySent || !c.to.leadsToSluiceRouter() {
+func (c *Copy) passRequestOn(first, last amqp.DeliveryNumber, request messaging.DeliveryState) {
+	// A copy that has not been begun may be in the hands of its address.
+	if c.sentAt == 0 || c.state != copySent || !c.to.leadsToSluiceRouter() {
 		return
 	}
 	s := c.to.Session()
 	there := amqp.DeliveryNumber(c.at) // the index of c.id
 	s.SentIn(c.id+first-there, c.id+last-there, func(id amqp.DeliveryNumber, n int, u transport.Unsettled) bool {
 		if u == transport.Unsettled(c) {
-			s.Dispose(amqp.RoleSender, id, n, false, inheritRequest)
+			s.Dispose(amqp.RoleSender, id, n, false, request)
 		}
 		return false
 	})
 }
 
-// handleInheritRequest handles the request for n messages of d, starting at the incoming delivery-id id. It is called under the
-// lock of the sender's connection.
-func (d *Delivery) handleInheritRequest(id amqp.DeliveryNumber, n int) {
-	if !d.Job().IsJob() {
-		d.postToCopies(id, n, inheritRequest)
+// handleInheritRequest handles a request for messages of d. It is called under the lock of the sender's connection.
+func (d *Delivery) handleInheritRequest(p *transport.Disposition) {
+	flags := uint32(inherited)
+	if settle.Has(&p.State, settle.KeyInheritDeadLetter) {
+		flags |= inheritedDeadLetter
+	}
+	switch {
+	case d.hasFlag(inherited): // its owner may be changing the fields that the next case reads
+	case !d.Job().IsJob():
+		d.postToCopies(p.ID, p.N, p.State.Clone())
+		return
+	case !d.Complete() || !inheritsJobs(d.address):
 		return
 	}
-	d.flags.Or(inherited)
+	d.flags.Or(flags)
 	// Posting the answer puts it behind a return of the job that has been posted already.
-	d.postOutcome(nil, id, int32(n), true, messaging.Accepted)
+	d.postOutcome(nil, p.ID, int32(p.N), true, messaging.Accepted)
+}
+
+func inheritsJobs(a Address) bool {
+	heir, ok := a.(Inheritor)
+	return ok && heir.InheritsJobs()
+}
+
+// inheritLike marks a message that has been cut out of a run as inherited, if the run is.
+func (d *Delivery) inheritLike(run *Delivery) {
+	if flags := run.flags.Load() & (inherited | inheritedDeadLetter); flags != 0 {
+		d.flags.Or(flags)
+	}
 }
 
 // AwaitsAdoption reports whether this router has inherited the job, and Adopt can be called and has not been.
@@ -103,9 +142,7 @@ func (j job) Adopt(queue string, phase byte) {
 	d := j.d
 	d.acceptance = acceptedQueued
 	d.acceptedEarly = true
-	if d.presettled == presettledBefore {
-		d.presettled = 0
-	}
+	d.deadLetter = d.deadLetter || d.hasFlag(inheritedDeadLetter)
 	if d.FromInterior() { // a job from an edge router shares a queue with the jobs that this edge router hands over
 		d.Side = nil
 	}

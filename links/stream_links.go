@@ -39,7 +39,7 @@ type streamUse struct {
 	messages  atomic.Int32
 	streams   atomic.Int32 // streamed messages for which the link counts towards the outlet's limit (hopStreams)
 	followers int          // small messages that have been bound since the last streamed message
-	aborted   bool         // a message was aborted, so the link is ended instead of reused
+	aborted   bool         // a message was aborted or recalled, so the link is ended instead of reused
 	opening   atomic.Bool  // the first message may still have to wait for the shared link (Sender.behind)
 	shortage               // the state for the case that the stream links run out (stream_link_shortage.go)
 
@@ -214,6 +214,13 @@ func (w *Way) releaseStream(s *Sender, n int32, aborted bool, by *transport.Conn
 		w.endStream(s, by)
 	}
 	w.mu.Unlock()
+}
+
+// retireStream has s ended instead of reused when its last message has left it.
+func (w *Way) retireStream(s *Sender) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s.use.aborted = true
 }
 
 // closePipeline dissociates s from its pipeline, so that no further message is queued on it, and resumes the pipeline's

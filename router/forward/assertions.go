@@ -8,6 +8,7 @@ var _ interface {
 	links.GateExplainer
 	links.Forker
 	links.Gatherer
+	links.Inheritor
 	links.Summarizer
 } = (*Address)(nil)
 

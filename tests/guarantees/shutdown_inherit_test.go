@@ -119,13 +119,13 @@ func TestInherit_OrderedJobsOutlastTheirRouter(t *testing.T) {
 func TestInherit_JobsMoveOn(t *testing.T) {
 	for line, stopping := range inheritLines {
 		for _, stopsToo := range []bool{false, true} {
-			for _, bytes := range []int{100, 200 << 10} {
-				t.Run(fmt.Sprint(line, "/", stopsToo, "/", bytes), func(t *testing.T) {
+			for trouble, bytes := range map[string]int{"hangs": 200 << 10, "has left": 200 << 10, "has a failing successor": 100} {
+				t.Run(fmt.Sprint(line, "/", stopsToo, "/", trouble), func(t *testing.T) {
 					c := rollingLine(line)
 					c.size = size{bytes: bytes}
 					executeWithoutLedger(t, c, func(r *run) {
 						r.near = site{router: r.routers[stopping]}
-						r.stopWithJobsElsewhere(entries, workerTroubles["hangs"], func() { r.sendAndLeave(entries, entries, 3) })
+						r.stopWithJobsElsewhere(entries, workerTroubles[trouble], func() { r.sendAndLeave(entries, entries, 3) })
 						if stopsToo && line != "E-A" { // nobody takes over from the only interior router
 							r.timeShutdown(r.far.router)
 						}
@@ -161,7 +161,11 @@ func TestInherit_DeadLettersOutlastTheirRouter(t *testing.T) {
 			r.timeShutdown(r.near.router)
 			r.awaitReceived(timeout, 10, reader)
 			reader.conn.abort()
-			r.sleep(3 * time.Second)
+			failing := r.worker(r.far, dead, 100, 0) // an ordinary job would be given up
+			failing.decide = func() messaging.DeliveryState { return deliveryFailed }
+			r.sleep(time.Minute)
+			failing.conn.abort()
+			r.sleep(time.Minute)
 			r.wantOnceInOrder(r.far, dead, 10)
 		})
 	}
@@ -219,5 +223,92 @@ func TestInherit_ClientCannotAskForIt(t *testing.T) {
 		if r.messages[0].hasOutcome {
 			r.Errorf("the job is %v", r.messages[0].outcome)
 		}
+	})
+}
+
+// The worker's router could pass the jobs only back to A, which has another neighbour.
+func TestInherit_StoppingRouterInheritsNothing(t *testing.T) {
+	for _, line := range []string{"C-A-B", "C-A-E"} {
+		executeWithoutLedger(t, rollingLine(line), func(r *run) {
+			r.near = site{router: r.routers[1]}
+			r.worker(r.far, entries, 5, time.Hour)
+			r.sleep(2 * time.Second)
+			r.sendAndLeave(entries, entries, 40)
+			r.sleep(time.Second)
+			r.unlocked(r.far.router.Stop)
+			r.sleep(2 * time.Second)
+			r.timeShutdown(r.near.router)
+			r.awaitReceived(timeout, 40, r.worker(site{router: r.routers[0]}, entries, 100, 0))
+		})
+	}
+}
+
+// The first request overtakes jobs that are still on their way.
+func TestInherit_RequestIsRepeated(t *testing.T) {
+	for _, line := range []string{"A-B", "A-B-C"} {
+		c := rollingLine(line)
+		c.size = size{bytes: 20 << 10}
+		c.path.bandwidth = 2e6
+		executeWithoutLedger(t, c, func(r *run) {
+			r.stopWithJobsElsewhere(entries, func(_ *run, _ string, w *worker) *worker { return w }, func() {
+				r.workers[0].prefetch = 200
+				r.workers[0].step()
+				r.sendAndLeave(entries, entries, 140)
+			})
+			r.worker(r.far, entries, 200, 0)
+			r.sleep(time.Minute)
+			r.wantAllDone()
+		})
+	}
+}
+
+// The worker does not read, so most jobs wait unread in the sessions between the routers.
+func TestHandover_LargeJobsBehindAFrozenWorker(t *testing.T) {
+	for _, line := range []string{"A-B", "A-B-C", "E-A"} {
+		for _, queue := range []string{queued, entries} {
+			t.Run(line+"/"+queue, func(t *testing.T) {
+				c := rollingLine(line)
+				c.size = size{bytes: 200 << 10}
+				executeWithoutLedger(t, c, func(r *run) {
+					frozen := r.worker(site{router: r.far.router, window: 1, socketBytes: 16 << 10}, queue, 20, time.Hour)
+					frozen.session.throttled = true
+					r.sleep(2 * time.Second)
+					r.sendAndLeave(queue, queue, 10)
+					r.sleep(2 * time.Second)
+					r.timeShutdown(r.near.router)
+					frozen.conn.abort()
+					r.sleep(5 * time.Second)
+					r.worker(r.far, queue, 100, 0)
+					r.sleep(20 * time.Second)
+					r.wantAllDone()
+				})
+			})
+		}
+	}
+}
+
+// Large jobs wait at the interior router, and as many more at the edge router.
+func TestInherit_LargeJobsDoNotBlockTheHandover(t *testing.T) {
+	c := rollingLine("E-A")
+	c.size = size{bytes: 300 << 10}
+	executeWithoutLedger(t, c, func(r *run) {
+		r.stopWithJobsElsewhere(entries, workerTroubles["has left"], func() {
+			for range 40 {
+				r.sendAndLeave(entries, entries, 1)
+			}
+		})
+		r.awaitReceived(timeout, 40, r.worker(r.far, entries, 100, 0))
+		r.wantAllDone()
+	})
+}
+
+// The stopping router has counted the jobs as accepted, so the other router counts each failure as one more message.
+func TestInherit_FailureIsCounted(t *testing.T) {
+	executeWithoutLedger(t, rollingLine("E-A"), func(r *run) {
+		r.stopWithJobsElsewhere(serial, workerTroubles["hangs"], func() { r.sendAndLeave(serial, serial, 3) })
+		failing := r.worker(r.far, serial, 1, 0)
+		failing.decide = func() messaging.DeliveryState { return deliveryFailed }
+		r.sleep(time.Minute)
+		(&fixture{run: r}).wantBalance(serial, 6, 3)
 	})
 }

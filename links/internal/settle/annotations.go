@@ -23,6 +23,8 @@ const (
 	keyUnmatched = "x-opt-sluice.unmatched" // no receiver's filter has selected the message (Unmatched)
 	KeyTimedOut  = "x-opt-sluice.timed-out" // a worker has not settled the job in time (TimedOut)
 	KeyInherit   = "x-opt-sluice.inherit"   // from the sender: its router stops, and asks the receiver to keep the job
+	// KeyInheritDeadLetter is KeyInherit for a dead letter. Has finds KeyInherit in it too.
+	KeyInheritDeadLetter = KeyInherit + "-dead-letter"
 
 	// The value is a ulong. These keys are sent only to routers with Peer.Redelivers. Version 0.6 ignores KeyHangs.
 	keyWorkers    = "x-opt-sluice.workers"    // identifies the workers (receivers) that have refused the message

@@ -153,12 +153,15 @@ func TestInherit_RejectedJobBecomesADeadLetter(t *testing.T) {
 
 func TestInherit_DeadLettersOutlastTheirRouter(t *testing.T) {
 	for line, stopping := range inheritLines {
-		executeWithoutLedger(t, rollingLine(line), func(r *run) {
+		c := rollingLine(line)
+		c.rtt = 150 * time.Millisecond // the stopping router has to wait for the answer
+		executeWithoutLedger(t, c, func(r *run) {
 			r.near = site{router: r.routers[stopping]}
 			reader := r.worker(r.far, dead, 100, time.Hour)
 			r.sleep(propagation)
 			r.sendAndLeave(queued, queued, 10)
 			r.timeShutdown(r.near.router)
+			r.wantLogged(r.near.router, 0, "at shutdown")
 			r.awaitReceived(timeout, 10, reader)
 			reader.conn.abort()
 			failing := r.worker(r.far, dead, 100, 0) // an ordinary job would be given up
@@ -311,4 +314,22 @@ func TestInherit_FailureIsCounted(t *testing.T) {
 		r.sleep(time.Minute)
 		(&fixture{run: r}).wantBalance(serial, 6, 3)
 	})
+}
+
+// The worker is busy throughout, with jobs that wait at the interior router, when the edge router hands over the later ones.
+func TestInherit_HandoverStaysBehindInheritedJobs(t *testing.T) {
+	for _, delay := range []time.Duration{0, 300 * time.Millisecond, 600 * time.Millisecond} {
+		executeWithoutLedger(t, rollingLine("E-A"), func(r *run) {
+			first := r.worker(r.far, entries, 200, time.Hour)
+			r.sleep(2 * time.Second)
+			r.sendAndLeave(entries, entries, 240)
+			r.sleep(time.Second)
+			first.conn.abort()
+			w := r.worker(r.far, entries, 1, 100*time.Millisecond)
+			r.sleep(delay) // varies the time of the next sweep
+			r.timeShutdown(r.near.router)
+			r.awaitReceived(time.Minute, 240, w)
+			r.checkOrder(w)
+		})
+	}
 }

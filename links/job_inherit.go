@@ -111,7 +111,7 @@ func (d *Delivery) handleInheritRequest(p *transport.Disposition) {
 	case !d.Job().IsJob():
 		d.postToCopies(p.ID, p.N, p.State.Clone())
 		return
-	case !d.Complete() || !inheritsJobs(d.address):
+	case !d.Complete() || !inheritsJobs(d.At()):
 		return
 	}
 	d.flags.Or(flags)

@@ -137,7 +137,13 @@ func (t *transfer) receive(coordinator, in *link) {
 		})
 		rollback = false
 	}
-	next()
+	// An edge router may answer the attach of a subscription after the declare, and only an open link can give credit.
+	in.onChange = func() {
+		if in.open() {
+			in.onChange = nil
+			next()
+		}
+	}
 }
 
 func (m *mixed) checkTransfers() {

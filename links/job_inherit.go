@@ -83,19 +83,15 @@ func (s *Sender) eachJobToLeave(f func(c *Copy, id amqp.DeliveryNumber, n int)) 
 
 func (s *Sender) leadsToSluiceRouter() bool { return s.peer.Router && s.peer.MeshCredit }
 
-// passRequestOn sends a request for those of the copy's unsettled messages that have the indexes first to last in their
-// delivery. It is called under the lock of the outgoing link's connection.
+// passRequestOn forwards a request to inherit jobs to the next router. The arguments first and last are the indexes of the jobs
+// in the incoming delivery. It is called under the lock of the outgoing link's connection.
 func (c *Copy) passRequestOn(first, last amqp.DeliveryNumber, request messaging.DeliveryState) {
 	// A copy that has not been begun may be in the hands of its address.
 	if c.sentAt == 0 || c.state != copySent || !c.to.leadsToSluiceRouter() {
 		return
 	}
-	s := c.to.Session()
-	there := amqp.DeliveryNumber(c.at) // the index of c.id
-	s.SentIn(c.id+first-there, c.id+last-there, func(id amqp.DeliveryNumber, n int, u transport.Unsettled) bool {
-		if u == transport.Unsettled(c) {
-			s.Dispose(amqp.RoleSender, id, n, false, request)
-		}
+	c.eachUnsettled(first, last, func(id amqp.DeliveryNumber, n int) bool {
+		c.to.Session().Dispose(amqp.RoleSender, id, n, false, request)
 		return false
 	})
 }
@@ -107,7 +103,7 @@ func (d *Delivery) handleInheritRequest(p *transport.Disposition) {
 		flags |= inheritedDeadLetter
 	}
 	switch {
-	case d.hasFlag(inherited): // its owner may be changing the fields that the next case reads
+	case d.hasFlag(inherited): // the delivery's owner may be changing the fields that the next case reads
 	case !d.Job().IsJob():
 		d.postToCopies(p.ID, p.N, p.State.Clone())
 		return
@@ -115,7 +111,7 @@ func (d *Delivery) handleInheritRequest(p *transport.Disposition) {
 		return
 	}
 	d.flags.Or(flags)
-	// Posting the answer puts it behind a return of the job that has been posted already.
+	// The answer is posted, so that it cannot overtake a return of the job that has been posted already.
 	d.postOutcome(nil, p.ID, int32(p.N), true, messaging.Accepted)
 }
 

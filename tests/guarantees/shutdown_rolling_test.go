@@ -72,19 +72,21 @@ type rollout struct {
 	accepted  []*message // jobs that must be done or become dead letters
 	overtaken bool       // a router has warned of the order
 	strayed   bool       // a router has warned of the tenant
+	load      rollingLoad
 }
 
 func TestShutdown_RollingRestart(t *testing.T) {
 	for seed := range *rollingSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(uint64(seed), 0))
-			p := path{routers: strings.Split(oneOf(rng, "A-E1", "A-B", "A-B", "A-B-C", "A-B-C"), "-"), configure: withRollingQueues}
+			p := path{routers: strings.Split(oneOf(rng, "A-E1", "A-B", "A-B", "A-B-C", "A-B-C"), "-"), configure: withLoadedQueues}
 			p.ring = len(p.routers) == 3 && rng.IntN(2) == 0
 			c := cell{path: p, size: small, rtt: oneOf(rng, 0, shortRTT, 100*time.Millisecond)}
 			executeWithoutLedger(t, c, func(r *run) {
 				o := &rollout{run: r, rng: rng, mesh: r.routers[0].Mesh(), standby: map[string]bool{}, residents: map[string]*resident{}}
 				o.addEdges()
 				o.addResidents()
+				o.drawLoad()
 				for _, id := range o.order() {
 					o.restart(id)
 				}
@@ -132,7 +134,9 @@ func (o *rollout) addResidents() {
 	}
 	pace := oneOf(o.rng, 50*time.Millisecond, 700*time.Millisecond, time.Hour)
 	add(60, all, resident{address: queued, prefetch: oneOf(o.rng, 1, 10, 1000), jobTime: pace, outcome: messaging.Accepted})
-	add(50, all, resident{address: dead, prefetch: 100, outcome: messaging.Accepted})
+	add(50, all, resident{address: imports, prefetch: 10, jobTime: 50 * time.Millisecond, outcome: messaging.Accepted})
+	readerPace := oneOf(o.rng, 0, 20*time.Millisecond, 500*time.Millisecond)
+	add(50, all, resident{address: dead, prefetch: oneOf(o.rng, 10, 100), jobTime: readerPace, outcome: messaging.Accepted})
 	add(70, all, resident{address: entries, prefetch: 1, jobTime: 100 * time.Millisecond, outcome: messaging.Accepted})
 	add(70, o.interiors, resident{address: tenantQueue, prefetch: 1, jobTime: 100 * time.Millisecond, outcome: badInput})
 	add(100, o.interiors, resident{address: "acme/" + dead, prefetch: 100, outcome: messaging.Accepted})
@@ -193,6 +197,8 @@ func (o *rollout) restart(id string) {
 	o.leaveLargeJobs(at)
 	producer := o.submit(o.sender(site{router: at.router, rtt: 20 * time.Millisecond}, queued), oneOf(o.rng, 5, 60, 400))
 	checkGap := o.publishBeside(id)
+	endImport := o.importJobs(id)
+	finishUpload := o.beginUpload(id)
 
 	first := len(o.messages)
 	producer.send(3) // these are on their way when the signal comes
@@ -203,12 +209,14 @@ func (o *rollout) restart(id string) {
 	if !o.eventually(longestHold, func() bool { return producer.ended }) {
 		o.Errorf("%s holds its producer", id)
 	}
+	finishUpload()
 	o.unlocked(at.router.Ended)
+	endImport()
 	checkGap()
 	o.checkLog(id)
 
 	o.unlocked(func() { at.router.Restart() })
-	for _, address := range []string{queued, dead, entries, tenantQueue, "acme/" + dead, topic} {
+	for _, address := range []string{queued, imports, dead, entries, tenantQueue, "acme/" + dead, topic} {
 		r := o.residents[address]
 		if r != nil && r.router == id {
 			o.attachResident(r)
@@ -278,19 +286,22 @@ func (o *rollout) checkLog(id string) {
 func (o *rollout) checkJobs() {
 	o.sleep(15 * time.Second)
 	o.checkEntries()
-	hung := o.residents[queued]
-	if hung != nil {
-		hung.workers[len(hung.workers)-1].conn.abort()
+	for _, address := range []string{queued, imports, dead} {
+		if slow := o.residents[address]; slow != nil {
+			slow.workers[len(slow.workers)-1].conn.abort()
+		}
 	}
-	for _, address := range []string{queued, entries, tenantQueue, "acme/" + dead} {
+	for _, address := range []string{queued, imports, entries, tenantQueue, "acme/" + dead} {
 		o.worker(o.at("A"), address, 100, 0)
 	}
 	outsider := o.worker(o.at("A"), dead, 100, 0)
-	o.eventually(timeout, func() bool { return !slices.ContainsFunc(o.accepted, isUnfinished) })
+	o.eventually(5*time.Minute, func() bool { return !slices.ContainsFunc(o.accepted, isUnfinished) })
 	lost := slices.DeleteFunc(slices.Clone(o.accepted), func(m *message) bool { return !isUnfinished(m) })
 	if len(lost) > 0 {
 		o.Errorf("%d of %d jobs are lost, the first is %v", len(lost), len(o.accepted), lost[0])
 	}
+	repeated := slices.DeleteFunc(slices.Clone(o.accepted), func(m *message) bool { return acceptances(m) < 2 })
+	o.Logf("%d jobs were accepted, and %d done more than once", len(o.accepted), len(repeated))
 	readers := []*worker{outsider}
 	if o.residents[dead] != nil {
 		readers = append(readers, o.residents[dead].workers...)

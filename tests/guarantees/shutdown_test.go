@@ -138,7 +138,7 @@ func TestShutdown_WaitsForWorkerThatRestarts(t *testing.T) {
 	}
 }
 
-func TestShutdown_LogsEachQueueThatLosesJobs(t *testing.T) {
+func TestShutdown_LogsTenQueuesAndTheTotal(t *testing.T) {
 	for line, limit := range map[string]time.Duration{"A": 0, "A-E": 10 * time.Second} {
 		executeWithoutLedger(t, loggedLine(line), func(r *run) {
 			for n := 1; n <= 15; n++ {
@@ -147,7 +147,8 @@ func TestShutdown_LogsEachQueueThatLosesJobs(t *testing.T) {
 			if took, lines := r.timeShutdown(r.near.router); took > limit || lines != nil {
 				r.Errorf("%s: after %v the log has %q", line, took, lines)
 			}
-			r.wantLogged(r.near.router, 15, "jobs are lost")
+			r.wantLogged(r.near.router, 11, "jobs are lost")
+			r.wantLogged(r.near.router, 1, "jobs are lost", "otherAddresses=5", "jobs=15", "total=120")
 			r.wantLogged(r.near.router, 1, "jobs are lost", "tasks/15", "jobs=15")
 		})
 	}

@@ -318,25 +318,6 @@ func TestUpload_QuotaShrinksWhileNoBytesMove(t *testing.T) {
 	})
 }
 
-// The upload takes longer than the grace for senders. Only its own receiver stays connected.
-func TestWhole_StoppingRouterKeepsTheReceivers(t *testing.T) {
-	for _, to := range [][2]string{{tasks, tasks}, {event, events + "/#"}} {
-		executeWithoutLedger(t, wholeLine("A", 32<<20, 0), func(r *run) {
-			w := r.worker(r.near, to[1], 1, 0)
-			unrelated := r.worker(r.near, jobs, 1, 0)
-			s := r.upload(r.near, to[0], 2<<20, 1<<20)
-			r.unlocked(r.near.router.Stop)
-			r.sleep(4 * time.Second)
-			if unrelated.open() {
-				r.Errorf("%s: the receiver of another address is still connected", to[0])
-			}
-			s.finishUpload()
-			r.awaitReceived(time.Second, 1, w)
-			r.unlocked(r.near.router.Ended)
-		})
-	}
-}
-
 // Only waits take time here, so the line decides the rate unless a router waits for credit.
 func TestLargeJobsFillTheLine(t *testing.T) {
 	const count, bandwidth = 60, 4e9

@@ -36,6 +36,12 @@ func (l *Link) StallUpstream(d time.Duration) { l.stalledUntil[0].Store(time.Now
 // SetLink sets the link for the connections that routers make from now on.
 func (m *Mesh) SetLink(l *Link) { m.link.Store(l) }
 
+// SetLinkBetween is SetLink for the connections between two routers, and takes precedence.
+func (m *Mesh) SetLinkBetween(a, b string, l *Link) {
+	m.between.Store([2]string{a, b}, l)
+	m.between.Store([2]string{b, a}, l)
+}
+
 // SetRTT is SetLink with unlimited bandwidth.
 func (m *Mesh) SetRTT(rtt time.Duration) { m.SetLink(&Link{RTT: rtt}) }
 

@@ -24,11 +24,12 @@ type host struct {
 // A network is in memory. Routers listen at host:port, with their id as the host. What
 // is behind a # in an address tells apart those who connect to the same.
 type network struct {
-	mu     sync.Mutex
-	ports  map[string]*port
-	wires  []*wire
-	frozen map[string]bool      // by id
-	link   atomic.Pointer[Link] // see SetLink
+	mu      sync.Mutex
+	ports   map[string]*port
+	wires   []*wire
+	frozen  map[string]bool      // by id
+	link    atomic.Pointer[Link] // see SetLink
+	between sync.Map             // of *Link, by both orders of two ids; see SetLinkBetween
 }
 
 // A wire is a connection that a router has made, and its socket.
@@ -57,12 +58,16 @@ func (h *host) Listen(_, address string) (net.Listener, error) {
 
 // Dial implements listen.Sockets.
 func (h *host) Dial(_ context.Context, _, address string) (net.Conn, error) {
-	here, there := h.link.Load().Pipe()
+	id, _, _ := net.SplitHostPort(address)
+	link := h.link.Load()
+	if own, ok := h.between.Load([2]string{h.id, id}); ok {
+		link = own.(*Link)
+	}
+	here, there := link.Pipe()
 	if err := h.connect(address, there); err != nil {
 		_, _ = here.Close(), there.Close()
 		return nil, err
 	}
-	id, _, _ := net.SplitHostPort(address)
 	w := &wire{End: here, address: address, ends: map[string]*amqptest.End{h.id: here, id: there}}
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -52,7 +52,7 @@ func (s *shutdown) survey() *survey {
 			s.fed[c.ID] = lastDelivery{a.delivered, time.Now()}
 		}
 		v.pending.add(a.expected)
-		v.routing = v.routing || (c.Role == config.RoleNormal && a.routed && !a.onward)
+		v.routing = v.routing || (c.Role == config.RoleNormal && a.isRouted() && !a.onward)
 		v.sending = v.sending || (c.Role == config.RoleNormal && a.sending)
 		v.electing = v.electing || a.hasRole
 		if c.Role == config.RoleInterRouter {

@@ -4,8 +4,9 @@
 // shutdownTimeoutSeconds (timetable.go).
 //
 //	drain        Senders are asked to drain, and other routers learn that there are no receivers here. Messages in flight get
-//	             their outcomes, and each client is disconnected when it has none (connections.go, activity.go). The jobs that no
-//	             sender would resend go to a worker, a reader of dead letters or a neighbour (fate.go, jobs.go, queue.go, offer.go).
+//	             their outcomes, and each client is disconnected when it has none (connections.go, activity.go,
+//	             uploads.go). The jobs that no sender would resend go to a worker, a reader of dead letters or a neighbour
+//	             (fate.go, queue.go, jobs.go, held.go, offer.go, neighbour.go).
 //	withdraw     Other routers learn that no routes lead through this router, and messages in transit pass.
 //	hand over    If jobs are left, the workers give up those that they hold, and the neighbours take all of them. Other
 //	             routers inherit the jobs that cannot be taken back from them.

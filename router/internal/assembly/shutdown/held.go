@@ -1,0 +1,69 @@
+package shutdown
+
+import (
+	"time"
+
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/control/live"
+)
+
+// This file acts on the jobs that have left their queues, and are unsettled on outgoing links.
+
+// askInterval is the time between two requests that another router inherit a job.
+const askInterval = 50 * time.Millisecond
+
+// leaveJobs asks other routers to inherit the jobs that they have received from the queues for which selects is true. It reports
+// whether some jobs have no answer yet.
+func (r *rescue) leaveJobs(selects func(*queue) bool) (unanswered bool) {
+	isSelected := func(a links.Address) bool { return r.queues[a] != nil && selects(r.queues[a]) }
+	count := func(a links.Address, sender *transport.Conn, n int) {
+		q := r.queues[a]
+		q.left += n
+		if q.ofTenant || q.address.Control().IsOfTenant(sender) {
+			q.ofTenant = true
+			q.offers.unchecked += n
+		}
+	}
+	repeat := time.Since(r.askedAt) >= askInterval
+	if repeat {
+		r.askedAt = time.Now()
+	}
+	eachSender(r.state, func(s *links.Sender) { unanswered = s.LeaveJobs(isSelected, repeat, count) || unanswered })
+	return unanswered
+}
+
+func everyQueue(*queue) bool { return true }
+
+// requeue returns the unsettled jobs for which selects is true to their queues. The hop is nil unless the job has been offered.
+// Each worker keeps its oldest jobs of a queue, as many as keeps returns.
+func (r *rescue) requeue(selects func(*links.Sender, *queue, *links.Hop) bool, keeps func(*queue, *links.Outlet) int) {
+	eachSender(r.state, func(s *links.Sender) {
+		isSelected := func(a links.Address, heir *links.Hop) bool {
+			return r.queues[a] != nil && selects(s, r.queues[a], heir)
+		}
+		keep := func(a links.Address, worker *links.Outlet) int { return keeps(r.queues[a], worker) }
+		s.RequeueJobs(isSelected, keep, func(a links.Address) {
+			if s.Peer().Router {
+				r.queues[a].recalled++
+			}
+		})
+	})
+}
+
+func keepsNone(*queue, *links.Outlet) int { return 0 }
+
+// eachSender calls f for each outgoing link, under the lock of its connection.
+func eachSender(state *live.State, f func(*links.Sender)) {
+	for _, c := range state.All() {
+		c.Driver.Do(func(tc *transport.Conn) {
+			tc.Sessions(func(session *transport.Session) {
+				session.Links(func(l transport.Link) {
+					if s, ok := l.(*links.Sender); ok {
+						f(s)
+					}
+				})
+			})
+		})
+	}
+}

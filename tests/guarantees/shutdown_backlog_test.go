@@ -1,0 +1,214 @@
+package guarantees
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
+	"sluice/tests/raw"
+)
+
+// These tests stop routers whose backlogs are too large for a watermark, a reader, a line or the memory of a neighbour.
+
+// wantAcceptedDone lets fast receivers at these routers take all jobs, and checks that each accepted one is done.
+func (r *run) wantAcceptedDone(queue string, routers ...*bubble.Router) {
+	r.Helper()
+	for _, router := range routers {
+		r.worker(site{router: router}, queue, 500, 0)
+		r.worker(site{router: router}, dead, 500, 0)
+	}
+	for _, w := range r.workers {
+		w.jobTime = 0
+	}
+	isLost := func(m *message) bool { return m.hasOutcome && m.outcome == messaging.StateAccepted && isUnfinished(m) }
+	r.await(time.Minute, "all accepted jobs", func() bool { return !slices.ContainsFunc(r.messages, isLost) })
+}
+
+// Producers have filled the queues of both routers beyond their watermarks.
+func TestBacklog_FullQueueFitsIntoAFullNeighbour(t *testing.T) {
+	for _, line := range []string{"A-B", "E-A"} {
+		c := queueLine(line)
+		c.path.configure = withLoadedQueues
+		executeWithoutLedger(t, c, func(r *run) {
+			r.worker(r.far, imports, 10, 20*time.Millisecond)
+			for _, at := range []site{r.near, r.near, r.near, r.far} {
+				r.sender(at, imports).send(2000)
+			}
+			r.sleep(time.Second)
+			r.timeShutdown(r.near.router)
+			r.wantLogged(r.near.router, 0, "jobs are lost")
+			r.wantAcceptedDone(imports, r.far.router)
+		})
+	}
+}
+
+// The reader stores a tenth of the backlog in time, and the line needs four seconds for the rest.
+func TestBacklog_SlowReaderDoesNotDelayTheHandover(t *testing.T) {
+	c := queueLine("A-B")
+	c.path.bandwidth = 4e6
+	c.size = size{bytes: 2000}
+	executeWithoutLedger(t, c, func(r *run) {
+		r.worker(r.near, queued, 10, 100*time.Millisecond)
+		r.worker(r.near, dead, 10, 80*time.Millisecond)
+		r.sendAndLeave(queued, queued, 1000)
+		r.timeShutdown(r.near.router)
+		r.wantAcceptedDone(queued, r.far.router)
+	})
+}
+
+// B has two neighbours. A has the older connection, and a line that cannot carry the backlog in time.
+func TestBacklog_UnequalLines(t *testing.T) {
+	for name, lines := range map[string][2]*bubble.Link{
+		"distant":          {{RTT: 80 * time.Millisecond, Bandwidth: 1e6}, {RTT: time.Millisecond}},
+		"near but narrow":  {{RTT: time.Millisecond, Bandwidth: 1e6}, {RTT: 80 * time.Millisecond}},
+		"very narrow":      {{RTT: time.Millisecond, Bandwidth: 200e3}, {RTT: 20 * time.Millisecond}},
+		"both are needed":  {{RTT: 20 * time.Millisecond, Bandwidth: 3e6}, {RTT: 20 * time.Millisecond, Bandwidth: 3e6}},
+		"both are distant": {{RTT: 300 * time.Millisecond, Bandwidth: 20e6}, {RTT: 300 * time.Millisecond, Bandwidth: 20e6}},
+	} {
+		for _, kind := range []string{"no worker", "slow worker", "ordered", "many queues"} {
+			t.Run(name+"/"+kind, func(t *testing.T) {
+				c := rollingLine("A-B-C")
+				c.size = size{bytes: 4000}
+				executeWithoutLedger(t, c, func(r *run) {
+					mesh := r.near.router.Mesh()
+					for i, id := range []string{"A", "C"} {
+						mesh.SetLinkBetween("B", id, lines[i])
+						r.unlocked(r.line[i].Reset)
+						r.sleep(5 * time.Second)
+					}
+					r.near = site{router: r.routers[1]}
+					queues := []string{queued}
+					switch kind {
+					case "slow worker":
+						r.worker(r.near, queued, 10, 100*time.Millisecond)
+					case "ordered":
+						queues = []string{entries}
+					case "many queues":
+						queues = numberedQueues(20)
+					}
+					for _, queue := range queues {
+						r.sendAndLeave(queue, queue, 1000/len(queues))
+					}
+					r.timeShutdown(r.near.router)
+					r.wantLogged(r.near.router, 0, "at shutdown")
+					for _, queue := range queues {
+						r.worker(site{router: r.routers[0]}, queue, 500, 0)
+						r.worker(site{router: r.routers[2]}, queue, 500, 0)
+					}
+					r.sleep(15 * time.Second)
+					r.wantAllDone()
+				})
+			})
+		}
+	}
+}
+
+func numberedQueues(n int) (queues []string) {
+	for i := range n {
+		queues = append(queues, fmt.Sprint(queued, "/", i))
+	}
+	return queues
+}
+
+// A line that is fast enough gets the whole backlog, so that an ordered queue is not split.
+func TestBacklog_StaysWithTheNearestNeighbour(t *testing.T) {
+	c := rollingLine("A-B-C")
+	c.size = size{bytes: 4000}
+	executeWithoutLedger(t, c, func(r *run) {
+		r.near.router.Mesh().SetLinkBetween("B", "C", &bubble.Link{RTT: shortRTT / 10, Bandwidth: 8e6})
+		r.unlocked(r.line[1].Reset)
+		r.sleep(5 * time.Second)
+		r.near = site{router: r.routers[1]}
+		r.sendAndLeave(entries, entries, 500)
+		r.timeShutdown(r.near.router)
+		w := r.worker(r.far, entries, 100, 0)
+		r.awaitReceived(timeout, 500, w)
+		r.checkOrder(w)
+	})
+}
+
+// The neighbour's memory limit lets a user create far fewer queues.
+func TestBacklog_ManyQueues(t *testing.T) {
+	const count = 700
+	for line, neighbour := range map[string]string{"A-B": "B", "E-A": "A"} {
+		c := changedLine(line, neighbour, func(c *config.Config) { c.Router.MemoryLimit = 16 << 20 })
+		executeWithoutLedger(t, c, func(r *run) {
+			s := r.readySender(r.near, "")
+			for _, queue := range numberedQueues(count) {
+				s.sendWith(1, raw.To(queue))
+			}
+			r.await(timeout, "the outcomes", func() bool { return s.sent == count && !s.waiting() })
+			r.timeShutdown(r.near.router)
+			r.wantLogged(r.near.router, 0, "at shutdown")
+			for _, queue := range numberedQueues(count) {
+				if a := r.far.router.Address(queue); a == nil || a.Measure().Waiting != 1 {
+					r.Fatalf("%s: the neighbour lacks the job of %s", line, queue)
+				}
+			}
+		})
+	}
+}
+
+// A is offered more than its memory holds. It takes a part, C takes the rest, and A still accepts the jobs of its own client.
+func TestBacklog_NeighbourKeepsMemoryForItsClients(t *testing.T) {
+	for _, count := range []int{1, 100} {
+		c := changedLine("A-B-C", "A", func(c *config.Config) { c.Router.MemoryLimit = 16 << 20 })
+		c.size = size{bytes: 30_000}
+		executeWithoutLedger(t, c, func(r *run) {
+			tight := r.near
+			r.near = site{router: r.routers[1]}
+			for _, queue := range numberedQueues(count) {
+				r.sendAndLeave(queue, queue, 500/count)
+			}
+			r.timeShutdown(r.near.router)
+			r.wantLogged(r.near.router, 0, "at shutdown")
+			memory := tight.router.Inside().Shared.Table.Memory()
+			if available := memory.Available(); available < 256<<10 || available > 2<<20 {
+				r.Errorf("%d queues: the neighbour has %d bytes available", count, available)
+			}
+			own := r.readySender(tight, queued)
+			own.size = 1000
+			own.send(100)
+			r.await(time.Second, "the outcomes of the neighbour's own client", func() bool { return own.sent == 100 && !own.waiting() })
+		})
+	}
+}
+
+// No router comes back, and the reader needs the time of all three stops.
+func TestBacklog_WholeMeshStopsWithASlowReader(t *testing.T) {
+	for _, c := range []struct {
+		jobs, bytes int
+		readerTime  time.Duration
+		hasWorker   bool
+	}{
+		{170, 10, 20 * time.Millisecond, true},
+		{170, 10, 20 * time.Millisecond, false},
+		{600, 2000, 6 * time.Millisecond, true},
+		{900, 2000, 6 * time.Millisecond, false},
+	} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			ring := queueLine("A-B-C")
+			ring.path.ring = true
+			ring.size = size{bytes: c.bytes}
+			executeWithoutLedger(t, ring, func(r *run) {
+				for _, router := range r.routers {
+					r.near = site{router: router}
+					r.sendAndLeave(queued, queued, c.jobs)
+				}
+				r.worker(r.far, dead, 10, c.readerTime)
+				if c.hasWorker {
+					r.worker(r.far, queued, 10, time.Second)
+				}
+				r.sleep(propagation)
+				for _, router := range r.routers {
+					r.timeShutdown(router)
+				}
+				r.wantAllDone()
+			})
+		})
+	}
+}

@@ -47,3 +47,15 @@ func (c *Conn) BeginWith(o SessionOptions) (*Session, error) {
 	c.beginning++
 	return s, nil
 }
+
+// Ping calls answered, under the connection's lock, when a frame has reached the peer and the peer has responded. AMQP has no
+// ping, but every peer answers a begin. Ping fails as Begin does.
+func (c *Conn) Ping(answered func()) error {
+	s, err := c.Begin()
+	if err != nil {
+		return err
+	}
+	s.pinged = answered
+	s.End(nil)
+	return nil
+}

@@ -49,8 +49,7 @@ type Agent struct {
 	noRoom  string           // the last reason for which a proxy waits for room
 
 	maxSilence time.Duration // see SetFailover
-	probed     time.Time     // when the uplinks were last probed
-	failoverAt time.Time     // when the probe is evaluated; zero while no standby answers
+	suspicion  suspicion     // the latest one
 }
 
 // near is what Local tells of.

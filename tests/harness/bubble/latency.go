@@ -21,7 +21,12 @@ type Link struct {
 	SocketBytes int
 
 	stalledUntil [2]atomic.Int64 // Unix nanoseconds, for bytes from the dialling end and to it
+	dropsUntil   atomic.Int64    // Unix nanoseconds
 }
+
+// Drop loses all packets for d, and returns immediately. As with TCP, each direction of each connection resumes at its own
+// first retransmission after that, and the intervals between retransmissions double.
+func (l *Link) Drop(d time.Duration) { l.dropsUntil.Store(time.Now().Add(d).UnixNano()) }
 
 // Stall holds up all connections over the link for d, without losing bytes. It returns
 // immediately.
@@ -122,6 +127,7 @@ func (l *delayLine) read(from *amqptest.End, inFlight chan<- *segment, stalledUn
 		}
 		s.size, err = from.Read(s.data[:size])
 		l.awaitStall(stalledUntil)
+		l.retransmit()
 		var transmit time.Duration
 		if l.Bandwidth > 0 {
 			// The lower bound keeps many small writes from reaching maxSegments.
@@ -142,6 +148,15 @@ func (l *delayLine) write(to *amqptest.End, inFlight <-chan *segment, stalledUnt
 		segments.Put(s)
 	}
 	_ = to.CloseWrite()
+}
+
+// retransmit waits for the first attempt to send that is not dropped.
+func (l *delayLine) retransmit() {
+	at := time.Now()
+	for rto := l.RTT + 200*time.Millisecond; at.UnixNano() < l.dropsUntil.Load(); rto *= 2 {
+		at = at.Add(rto)
+	}
+	l.sleep(time.Until(at))
 }
 
 func (l *delayLine) awaitStall(until *atomic.Int64) {

@@ -101,30 +101,60 @@ func (d *Delivery) countStream() {
 	}
 }
 
-// Replace returns a new copy of a streamed message in place of c, which has come back unsent because its link has ended. It
-// returns nil, and leaves c unchanged, if no other link is available now or the state of c allows no replacement.
+// Replace returns a new copy of a streamed message in place of c, which is suspended, or has come back unsent because its link
+// has ended. It returns nil, and leaves c unchanged, if no other link is available now or the state of c allows no replacement.
 func (o *Outlet) Replace(c *Copy, by *transport.Conn) *Copy {
 	if !c.allows(replaced) {
 		return nil
 	}
-	d := c.d
-	n := o.Copy(d, by)
+	n := o.Copy(c.d, by)
 	if n == nil {
 		return nil
 	}
-	// The caller holds the lock of the address and checks for room itself, so the address must not be notified.
-	o.flags.set(outletStarved, false)
-	// The new copy takes over the share of c.
+	c.passShareTo(n, by)
+	return n
+}
+
+// SuspendedCopy is Copy for a message that waits at its address for a link to the next router. The outlet must have a link of
+// its own, which may have ended. The copy must be replaced (Replace) before it is added to an outlet. Meanwhile it has its own
+// account, which pauses the sender of an incomplete message as the account of a stream link would.
+func (o *Outlet) SuspendedCopy(d *Delivery) *Copy {
+	c := copyPool.Get().(*Copy)
+	o.initCopy(c, d, o.link)
+	c.suspended = true
+	c.account = new(account)
+	c.account.budget.High, c.account.budget.Low = o.account.budget.High, o.account.budget.Low
+	return c
+}
+
+// Suspend returns a suspended copy in place of c, which is in no link's queue, and whose outlet has a link of its own.
+func (c *Copy) Suspend(by *transport.Conn) *Copy {
+	if c.suspended || !c.allows(replaced) {
+		return c
+	}
+	n := c.outlet.SuspendedCopy(c.d)
+	c.passShareTo(n, by)
+	return n
+}
+
+// Suspended reports whether the copy has no link (SuspendedCopy).
+func (c *Copy) Suspended() bool { return c.suspended }
+
+// passShareTo ends c, which has not been begun, and gives its share of the message to the new copy n. The caller holds the lock
+// of the address and checks for room itself, so the address is not notified.
+func (c *Copy) passShareTo(n *Copy, by *transport.Conn) {
+	d := c.d
+	c.outlet.flags.set(outletStarved, false)
 	c.step(replaced)
 	c.unpark()
 	c.uncharge(by)
+	c.account.letGo(d.from, by)
 	c.leaveLink(false, by)
 	d.mu.Lock()
 	n.charge(d.Content.Size())
 	d.copies = append(d.copies, n)
-	c.relayed = false
 	d.mu.Unlock()
-	return n
+	c.dropOut(by)
 }
 
 // Forget ends, with the given outcome, a copy that is not in the queue of any link.

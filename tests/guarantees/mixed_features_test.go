@@ -82,6 +82,7 @@ func (p *plan) features() []feature {
 		{"fed-topic", &p.fedTopic, 33},
 		{"large-frames", &p.largeFrames, 20},
 		{"whole-bytes", &p.wholeBytes, 33},
+		{"uplink-faults", &p.uplinkFaults, 15},
 	}
 }
 
@@ -106,7 +107,7 @@ func drawPlan(seed uint64, with, without string) (p plan, err error) {
 		*f.on, byName[f.name] = p.random("has "+f.name).IntN(100) < f.percent, f.on
 	}
 	if p.random("calm").IntN(10) == 0 { // for checkProblems
-		without += ",slow,departures,kills,cuts,stalls,crashes,shutdowns,freezes,flood,ignored-outcomes,greedy,squeezed"
+		without += ",slow,departures,kills,cuts,stalls,crashes,shutdowns,freezes,flood,ignored-outcomes,greedy,squeezed,uplink-faults"
 	}
 	for i, names := range []string{without, with} {
 		for name := range strings.SplitSeq(names, ",") {
@@ -118,6 +119,9 @@ func drawPlan(seed uint64, with, without string) (p plan, err error) {
 	}
 	p.selectors = p.selectors || p.longSelectors || p.costlySelectors
 	p.topology, p.sizes = pick(p.random("topology"), topologies), pick(p.random("sizes"), sizeMixes)
+	if p.uplinkFaults {
+		p.topology = standbyTopology
+	}
 	p.rtt = pick(p.random("rtt"), []time.Duration{0, 2, 20, 100, 300}) * time.Millisecond
 	p.origin = []amqp.SequenceNo{1<<32 - 1, 1<<31 - 1, 0}[seed%3]
 	if p.origin != 0 { // also a link with few messages has to get there

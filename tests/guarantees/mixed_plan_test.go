@@ -96,11 +96,14 @@ var kinds = []*kind{
 	topicKind, topicKind, wildcardKind, wildcardKind, exchangeKind, replyKind, waypointKind, linkRouteKind,
 }
 
+// standbyTopology gives the edge router U two uplinks. B stays reachable whichever of their interior routers stops.
+const standbyTopology = "B-A C-B C-A U-A U-C"
+
 // topologies list connections, with the dialling router first. Routers from U on are edge routers.
 var topologies = []string{
 	"A", "A",
 	"B-A", "B-A C-B", "U-A", "U-A B-A V-B", "U-A V-A",
-	"B-A C-B C-A U-A U-C",
+	standbyTopology,
 	"B-A C-B D-C D-A",
 	"B-A C-B D-C E-D E-A",
 	"B-A C-B D-C E-D F-E F-A U-B",
@@ -129,6 +132,7 @@ type plan struct {
 
 	largeFrames    bool // the routers take frames of 64 KiB, as sites do
 	wholeBytes     bool // all addresses have that setting; see checkAborts
+	uplinkFaults   bool // the line of an edge router drops packets, and its interior router stops
 	firstPolls     bool // new workers poll without waiting
 	fedTopic       bool // an auto-link feeds a topic from a broker
 	closestJobs    bool // the work queues, other than the single active one, are closest instead of balanced

@@ -162,6 +162,8 @@ func (m *mixed) stir() {
 	add(m.policy, 1, m.senderIsDenied)
 	add(m.firstPolls, 2, m.workerPollsOnce)
 	add(m.heartbeats && m.departures, 1, m.subscriberFallsSilent)
+	add(m.uplinkFaults, 1, m.lineDropsPackets)
+	add(m.uplinkFaults, 1, m.backlogMeetsUplinkChange)
 	add(m.fedTopic, 2, m.subscriberVisitsFeed)
 
 	for range m.rng.IntN(2 * len(m.kinds)) {

@@ -24,6 +24,9 @@ type Output struct {
 	size   int
 	unused int // of outputTarget, on a slow link
 
+	allocated int  // bytes in cur and old
+	spent     bool // they have reached what the Holder may use for one write
+
 	receipts []receipt
 }
 
@@ -37,7 +40,9 @@ type receipt struct {
 func (o *Output) Len() int { return o.size }
 
 // Full tells whether another frame should wait for the next write.
-func (o *Output) Full() bool { return o.size+o.unused >= outputTarget || len(o.vec) >= maxVector }
+func (o *Output) Full() bool {
+	return o.size+o.unused >= outputTarget || len(o.vec) >= maxVector || o.spent
+}
 
 // small returns the output buffer with room for n more bytes; the caller
 // appends to it and hands the result to commit.
@@ -48,16 +53,30 @@ func (o *Output) small(n int) []byte {
 	return o.cur.Bytes()[o.used:o.used]
 }
 
+// The sizes of the chunks into which an Output copies.
+const (
+	minOutputChunk = 4 << 10
+	maxOutputChunk = 64 << 10
+)
+
+// next begins a chunk with room for at least n bytes. A peer that stops reading keeps the chunks of one write, and any number of
+// peers may do so at once. The chunks therefore take only about half of the Holder's Promise, which is less than outputTarget
+// only if there are many connections for the memory limit.
 func (o *Output) next(n int) {
 	o.seal()
 	if o.cur != nil {
 		o.old = append(o.old, o.cur)
 	}
-	size := 4 << 10
+	size := minOutputChunk
 	if o.size > 0 {
-		size = 64 << 10
+		left := o.Holder.Promise()/2 - int64(o.allocated)
+		for size < maxOutputChunk && int64(2*size) <= left {
+			size *= 2
+		}
+		o.spent = left < minOutputChunk
 	}
 	o.cur = buffers.GetChunk(o.Holder, max(size, n))
+	o.allocated += o.cur.Size()
 	o.start, o.used = 0, 0
 }
 
@@ -173,6 +192,7 @@ func (o *Output) Reset() {
 		o.cur = nil
 	}
 	o.start, o.used, o.size = 0, 0, 0
+	o.allocated, o.spent = 0, false
 	for i := range o.receipts {
 		o.receipts[i].to.Written(o.receipts[i].bytes)
 	}

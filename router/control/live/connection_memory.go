@@ -59,6 +59,8 @@ func (st *State) ClosingForMemory(list []*Connection) {
 		switch {
 		case waiting >= max(used, large):
 			why = fmt.Sprintf("%.1f MiB waited for its stalled receivers", float64(waiting)/(1<<20))
+		case waiting > 0 && used <= large:
+			why = "it was one of many stalled receivers"
 		case used > large || !st.Memory().Crowded():
 			why = fmt.Sprintf("it used %.1f MiB", float64(used)/(1<<20))
 		}

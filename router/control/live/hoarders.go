@@ -80,11 +80,15 @@ const (
 	leavers = 64
 )
 
-// Surplus are the clients that have to go when no memory is left: the one that causes the use of the most; or
-// if it is their number that takes the memory, the last that have come. So nobody can drive out who was here before.
+// Surplus are the clients that have to go when no memory is left: the one that causes the use of the most; some of
+// many stalled receivers that do so together; or if it is their number that takes the memory, the last that have come. So nobody
+// can drive out who was here before.
 func (st *State) Surplus() []*Connection {
-	c, bytes := st.culprit(st.waiting())
-	switch crowded := st.Memory().Crowded(); {
+	waiting := st.waiting()
+	c, bytes := st.culprit(waiting)
+	switch crowded, stalled := st.Memory().Crowded(), st.stalledCrowd(waiting, c, bytes); {
+	case len(stalled) > 0:
+		return stalled[:(len(stalled)+leavers-1)/leavers]
 	case c != nil && (!crowded && bytes > little || bytes > st.Memory().Limit()/much):
 		return []*Connection{c}
 	case !crowded:

@@ -119,3 +119,44 @@ func (st *State) stalledClient(senders []*Connection, least int64) (stalledRecei
 	}
 	return stalledReceiver{}, false
 }
+
+// stalledCrowd returns stalled clients that together are more to blame than the culprit c, which may be nil, although each of
+// them is less so. Either their connections use more than the bytes of c, or the messages of c wait for them. Those for which
+// the most bytes wait come first. The result is empty if c is the cause after all.
+func (st *State) stalledCrowd(senders []*Connection, c *Connection, bytes int64) []*Connection {
+	all, used, _ := withoutRouters(st.stalledReceivers(senders))
+	if len(all) > 0 && all[0] == c {
+		return nil
+	}
+	if used > max(bytes, st.Memory().Limit()/much) {
+		return all
+	}
+	if c == nil || bytes <= little {
+		return nil
+	}
+	k := st.fullest(c)
+	if k == nil {
+		return nil
+	}
+	to := st.addressOf(k.key())
+	if to == nil {
+		return nil
+	}
+	if downstream, _, waiting := withoutRouters(st.stalledReceiversOf(to)); waiting >= bytes/minorPart {
+		return downstream
+	}
+	return nil
+}
+
+// withoutRouters leaves the routers out of a list. It also returns the bytes that the connections of the others use, and the bytes
+// that wait for them.
+func withoutRouters(list []stalledReceiver) (clients []*Connection, used, waiting int64) {
+	for _, r := range list {
+		if !r.Role.BetweenRouters() {
+			clients = append(clients, r.Connection)
+			used += r.Driver.Conn().Holder().Held()
+			waiting += r.bytes
+		}
+	}
+	return clients, used, waiting
+}

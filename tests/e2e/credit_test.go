@@ -254,8 +254,8 @@ func TestUnsettledTimeoutFreesCredit(t *testing.T) {
 			in.Want("", "transfer")
 			wait(3)
 		}
-		out.Want("the slot of the first is free, which is 6 seconds old", "flow delivery-count=2 link-credit=1")
-		out.Want("its sender is told", "disposition role=receiver first=0 settled state=modified[true]")
+		out.Want("the sender of the first is told, which is 6 seconds old", "disposition role=receiver first=0 settled state=modified[true]")
+		out.Want("its slot is free", "flow delivery-count=2 link-credit=1")
 		in.Want("the receiver has lost it", "disposition role=sender first=0 settled state=modified[true]")
 		in.WantIdle("the second has time left")
 		in.Write(Accept(0))

@@ -39,8 +39,9 @@ type Request struct {
 	rights   *access.Rights // of the peer when it has asked
 	own      bool           // the peer wants to receive from a reply address that it has made itself
 
-	subscription *subscriptionRequest // nil for other links
-	written      *frames.Attach       // before Attach got the names of the tenant
+	subscription   *subscriptionRequest // nil for other links
+	noSubscription *amqp.Error          // why the address cannot give the subscription that the source asks for
+	written        *frames.Attach       // before Attach got the names of the tenant
 }
 
 // Answer answers the request: with a link and the reply to send, or with an error,

@@ -18,7 +18,7 @@ import (
 //	anonymous.go               the address in the message's "to" field
 //	spread.go                  the bindings of an exchange (Spread)
 //	topic_publish.go           the subscriptions to a topic
-//	topic_publish_implicit.go  the JMS subscriptions to an address that no address section configures
+//	topic_publish_implicit.go  the JMS subscriptions to an address without a configured distribution
 //	fallback.go                the fallback address of an address without receivers
 //
 // A dispatcher has no lock of its own. One goroutine uses it from newDispatcher to close, under the lock of the link's

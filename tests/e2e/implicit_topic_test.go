@@ -301,7 +301,7 @@ func TestImplicitTopic_SubscribeThenSend(t *testing.T) {
 	}
 }
 
-// A section, or a default of unavailable, keeps its meaning.
+// A section that decides the distribution, or a default of unavailable, keeps its meaning.
 func TestImplicitTopic_ConfigurationHasPrecedence(t *testing.T) {
 	section := func(a config.Address) bubble.Options {
 		a.Prefix = "news"
@@ -313,12 +313,14 @@ func TestImplicitTopic_ConfigurationHasPrecedence(t *testing.T) {
 	for name, c := range map[string]struct {
 		options bubble.Options
 		waits   bool // a JMS publisher has no credit without a receiver
-		copies  int  // that two JMS subscribers get of a message
+		copies  int  // that two JMS subscribers get of a message; 0 if they are refused
 	}{
-		"balanced":          {section(config.Address{}), true, 1},
-		"closest":           {section(config.Address{Distribution: config.Closest}), true, 1},
+		"balanced":          {section(config.Address{Distribution: config.Balanced}), true, 0},
+		"only limits":       {section(config.Address{WholeBytes: 1 << 20}), false, 2},
+		"redeliver":         {section(config.Address{Redeliver: true}), false, 2},
+		"closest":           {section(config.Address{Distribution: config.Closest}), true, 0},
 		"multicast":         {section(config.Address{Distribution: config.Multicast}), true, 2},
-		"fallback":          {section(config.Address{Fallback: true}), true, 1},
+		"fallback":          {section(config.Address{Fallback: true}), true, 0},
 		"waypoint":          {section(config.Address{Waypoint: true, EgressPhase: 1}), true, 0},
 		"default closest":   {byDefault(config.Closest), false, 2},
 		"default multicast": {byDefault(config.Multicast), false, 2},
@@ -333,6 +335,10 @@ func TestImplicitTopic_ConfigurationHasPrecedence(t *testing.T) {
 				n.wantOutcomes(anonymous.Sender, 0, 1)
 			} else {
 				n.wantOutcomes(anonymous.Sender, 1, 0)
+			}
+			if c.copies == 0 {
+				wantNoSubscription(t, n.at("F"), "news", jmsSubscriber, "the receiver asks for a subscription")
+				return
 			}
 			first, second := logNumbers(n.at("F"), "news", jmsSubscriber), logNumbers(n.at("F"), "news", jmsSubscriber)
 			n.Soon()
@@ -373,7 +379,7 @@ func TestImplicitTopic_ConfigurationHasPrecedence(t *testing.T) {
 
 // Where only the interior routers have a section, an edge router is one receiver there, and serves all its subscribers.
 func TestImplicitTopic_SectionOnlyAtInteriorRouters(t *testing.T) {
-	for d, copies := range map[config.Distribution]int{config.Balanced: 1, config.Multicast: 2, config.Topic: 2} {
+	for d, copies := range map[config.Distribution]int{config.Multicast: 2, config.Topic: 2} {
 		t.Run(fmt.Sprint(d), bubbles(func(t *testing.T) {
 			n := newImplicitNet(t, bubble.Options{Addresses: []config.Address{{Prefix: "news", Distribution: d}}}, bubble.Options{})
 			var in []*numberLog
@@ -554,7 +560,7 @@ func TestImplicitTopic_SectionIsAdded(t *testing.T) {
 		in.Write(amqptest.Flow(0, 0, 10))
 		out := publishOn(r.Connect("out"), "news")
 		section := bubble.Address()
-		section.Prefix = "news"
+		section.Prefix, section.DistributionOmitted = "news", false
 		r.ReloadWith(section)
 		wait(12)
 		wantProblems(t, "the subscriber does not compete yet", r, "wrong-distribution news")

@@ -174,12 +174,12 @@ func TestJMSTopic_IdleSubscriber(t *testing.T) {
 
 // Publishers still wait for subscribers whose messages go on to others or are expected to last, and on a queue.
 func TestJMSTopic_WhoseOutcomesCount(t *testing.T) {
-	manual := rawclient.ReceiverOptions{Name: "sub", Manual: true}
+	manual := rawclient.ReceiverOptions{Name: "sub", Credit: 100, Manual: true}
 	durable := manual
 	durable.Attach = func(a *frames.Attach) { a.Source.Durable, a.Source.ExpiryPolicy = 2, "never" }
-	for to, o := range map[string]rawclient.ReceiverOptions{"shared": asJMS(manual, "shared"), "durable": asJMS(durable), "queue": asJMS(manual)} {
+	for to, o := range map[string]rawclient.ReceiverOptions{"shared": asJMS(manual, "shared"), "durable": asJMS(durable), "queue": manual} {
 		t.Run(to, bubbles(func(t *testing.T) {
-			queue := bubble.Options{Addresses: []config.Address{{Prefix: "queue"}}}
+			queue := bubble.Options{Addresses: []config.Address{{Prefix: "queue", Distribution: config.Balanced}}}
 			n := newImplicitNet(t, queue, queue)
 			in, out := logNumbers(n.jmsAt("A"), to, o), jmsPublisher.attach(n.at("A"), to)
 			n.Soon()

@@ -171,10 +171,8 @@ func TestLive_MistakesOfClients(t *testing.T) {
 			a.Source.Capabilities = []amqp.Symbol{capability}
 			r.Connect(container).Attach(a)
 		}
-		expecting("wants-topic", "jobs/a", "topic")
 		expecting("wants-queue", "sensors/q", "queue")
 		r.Receiver("wants-wildcard", "jobs/#", 1)
-		r.Receiver("wants-share", "$share/team/jobs/b", 1)
 		r.Receiver("dashboard", "sensors/kitchen/#", 10)
 		publishOn(r.Connect("misspelt"), "sensors/kitchne/heat").send(true, addressedTo("sensors/kitchne/heat")...)
 		publishOn(r.Connect("correct"), "sensors/kitchen/heat").send(true, addressedTo("sensors/kitchen/heat")...)
@@ -186,8 +184,6 @@ func TestLive_MistakesOfClients(t *testing.T) {
 		p.want(`
 			problem {Kind=unmatched-topic Peers=[misspelt] Text=misspelt sends to "sensors/kitchne/heat" at router router, which matches no subscription, so its messages are discarded; "sensors/kitchen/#" has a subscriber and differs by one letter}
 			problem {Kind=wrong-distribution Peers=[wants-queue] Text=wants-queue expects a queue at "sensors/q", but the address has another distribution at router router}
-			problem {Kind=wrong-distribution Peers=[wants-share] Text=wants-share expects a shared subscription at "jobs/b", but the address has another distribution at router router}
-			problem {Kind=wrong-distribution Peers=[wants-topic] Text=wants-topic expects a topic at "jobs/a", but the address has another distribution at router router}
 			problem {Kind=wrong-distribution Peers=[wants-wildcard] Text=wants-wildcard expects a wildcard subscription at "jobs/#", but the address has another distribution at router router}`)
 	})
 }

@@ -101,8 +101,8 @@ func TestProblems_SpellingOfTenants(t *testing.T) {
 			wantAdvice(t, source, r, measure.WrongSpelling, advice)
 			in.Goodbye()
 		}
-		r.Receiver("in", "$share/g/q", 10)
-		wantAdvice(t, "a share of no topic", r, measure.WrongDistribution, `pattern: "acme/q"`)
+		r.Receiver("in", "q/#", 10)
+		wantAdvice(t, "a wildcard outside the topics", r, measure.WrongDistribution, `pattern: "acme/q/#"`)
 	})
 }
 
@@ -154,7 +154,7 @@ func TestProblems_AdviceIsValidConfiguration(t *testing.T) {
 		} {
 			for _, source := range []string{name, "$queue/" + name} {
 				in, attach := r.Connect("in"), Receiving("in", 0, source)
-				attach.Source.Capabilities = []amqp.Symbol{"shared"}
+				attach.Source.Capabilities = []amqp.Symbol{"shared", "qd.waypoint"} // which is not refused, and gets no subscription
 				in.Attach(attach)
 				wait(2)
 				found := advisedSection.FindStringSubmatch(r.Inside().Problems()[0].Advice)
@@ -189,10 +189,10 @@ func TestProblems_QueueStaysAQueue(t *testing.T) {
 			queue      string
 		}{
 			{"jobs/*", "", "jobs"}, {"jobs/+", "", "jobs"}, {"*/north", "", "jobs"}, {"#", "", "jobs"}, {"site/a/#", "", "site/*/ordered"},
-			{"jobs", "topic", "jobs"}, {"jobs/a", "shared", "jobs"}, {"$share/g/jobs", "", "jobs"}, {"topic://jobs", "", "jobs"},
+			{"topic://jobs", "", "jobs"},
 			{"*/*/x/+", "", "jobs"}, {"$queue/stored", "", "stored"}, {"topic://stored", "", "stored"},
-			{"site/a/" + strings.Repeat("x", 100), "shared", "site/*/ordered"},
-			{"jobs/plain", "shared", ""}, {"site/*/other", "", ""},
+			{"site/a/" + strings.Repeat("x", 100) + "/#", "", "site/*/ordered"},
+			{"site/*/other", "", ""},
 		} {
 			in, attach := r.Connect("in"), Receiving("in", 0, c.source)
 			if c.capability != "" {

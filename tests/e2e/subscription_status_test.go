@@ -61,9 +61,9 @@ func TestProblems_WrongDistribution(t *testing.T) {
 			capability amqp.Symbol
 			subject    string
 		}{
-			{"t/queue", "topic", "t/queue"}, {"all", "shared", "all"}, {"$share/s/q", "other", "q"}, {"t/a", "queue", "t/a"},
+			{"t/a", "queue", "t/a"},
 			{"#", "other", "#"}, {"*/alarm", "other", "*/alarm"}, {"q/#", "other", "q/#"}, {"t/queue/*", "other", "t/queue/*"},
-			{"q", "queue", ""}, {"q", "topic", ""}, {"all", "topic", ""}, {"t/#", "topic", ""}, {"t/a", "shared", ""},
+			{"q", "queue", ""}, {"q", "topic", ""}, {"all", "topic", ""}, {"t/#", "topic", ""}, {"t/a", "shared", ""}, {"$share/s/q", "other", ""},
 		} {
 			in, a := r.Connect(fmt.Sprint("in", i)), Receiving("in", 0, c.source)
 			a.Source.Capabilities = []amqp.Symbol{c.capability}

@@ -157,13 +157,13 @@ func fullSize(short, usual, full int) int {
 func TestTopic_Wildcards(t *testing.T) {
 	onTopicPaths(t, topicOptions, func(p topicPath) {
 		star, hash, plain := p.far.Receiver("star", "t/*/alarm", 100), p.far.Receiver("hash", "t/#", 100), p.far.Receiver("plain", "t/a/alarm", 100)
-		queue, name, share := p.far.Receiver("queue", "t/queue/alarm", 100), p.far.Receiver("name", "all/#", 100), p.far.Receiver("share", "$share/x/all", 100)
+		queue, name := p.far.Receiver("queue", "t/queue/alarm", 100), p.far.Receiver("name", "all/#", 100)
 		publishOn(p.near.Connect("out"), "").send(true, addressedTo(
-			"t/a/alarm", "t/b/alarm", "t", "t/a/alarm", "t/queue/alarm", "t.a.alarm", "amqp:/t/a/b/alarm", "all/x", "all", "all/#", "$share/x/all")...)
+			"t/a/alarm", "t/b/alarm", "t", "t/a/alarm", "t/queue/alarm", "t.a.alarm", "amqp:/t/a/b/alarm", "all/x", "all", "all/#")...)
 		wantTopics(star, "t/a/alarm", "t/b/alarm", "t/a/alarm")
 		wantTopics(hash, "t/a/alarm", "t/b/alarm", "t", "t/a/alarm", "t/a/b/alarm")
 		wantTopics(plain, "", "")
-		for _, in := range []*Peer{queue, name, share} {
+		for _, in := range []*Peer{queue, name} {
 			wantTopics(in, "")
 		}
 		p.idle()

@@ -77,6 +77,9 @@ func settings(e *schema.Entity, names []string, row []any) map[string]any {
 			given[name] = v
 		}
 	}
+	if i := slices.Index(names, "distributionOmitted"); i >= 0 && i < len(row) && row[i] == true {
+		delete(given, "distribution")
+	}
 	return given
 }
 

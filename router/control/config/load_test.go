@@ -579,7 +579,9 @@ func TestAttributesThatTheDistributionMakesMeaningless(t *testing.T) {
 	for text, warned := range map[string]bool{
 		"distribution: multicast\nmulticastPatienceSeconds: 3":  false,
 		"distribution: closest\nmulticastPatienceSeconds: 3":    true,
-		"multicastPatienceSeconds: 3":                           true,
+		"distribution: balanced\nmulticastPatienceSeconds: 3":   true,
+		"workQueue: yes\nmulticastPatienceSeconds: 3":           true,
+		"multicastPatienceSeconds: 3":                           false, // it applies to JMS subscribers
 		"multicastPatienceSeconds: 0":                           false,
 		"distribution: multicast\nredeliver: yes":               true,
 		"distribution: multicast\nredeliver: no":                false,
@@ -652,5 +654,21 @@ func TestLimitsByRole(t *testing.T) {
 	c, problems := LoadText("x.conf", "connector {\nhost: ::1\nport: 1\nrole: route-container\n}\n", Options{})
 	if problems != nil || c.Connectors[0].MaxSessions < 10_000 || c.Connectors[0].MaxLinks < 10_000 {
 		t.Errorf("%v, %v", c, problems)
+	}
+}
+
+func TestSectionsThatDecideTheDistribution(t *testing.T) {
+	for text, want := range map[string]bool{
+		"": false, "wholeBytes: 8Mi": false, "priority: 3": false, "redeliver: yes": false, "withoutReceiver: release": false,
+		"distribution: balanced": true, "distribution: closest": true, "workQueue: yes": true, "singleActive: yes": true,
+		"waypoint: yes": true, "egressPhase: 2": true, "enableFallback: yes": true,
+	} {
+		c, problems := LoadAs("x.conf", "listener {\nhost: ::1\n}\naddress {\nprefix: a\n"+text+"\n}\n", Options{})
+		if c == nil {
+			t.Fatalf("%s: %v", text, problems)
+		}
+		if got := c.Addresses[0].DecidesDistribution(); got != want {
+			t.Errorf("%s: got %t, want %t", text, got, want)
+		}
 	}
 }

@@ -37,8 +37,12 @@ var (
 	_ selfTuning = (*Connector)(nil)
 )
 
-// isFixed reports whether an entity has a self-tuning limit of this name that must not grow.
+// isFixed reports whether an entity has a self-tuning limit of this name that must not grow, or names the distribution
+// balanced. Such an attribute differs from its default although it has the same value.
 func isFixed(entity any, attribute string) bool {
+	if a, ok := entity.(*Address); ok {
+		return attribute == "distribution" && a.Distribution == Balanced && !a.DistributionOmitted
+	}
 	l, ok := entity.(selfTuning)
 	return ok && l.FixedWindows().has(attribute)
 }

@@ -168,7 +168,10 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 
 // complete fills in an address entity.
 func (m *Mesh) complete(a config.Address) config.Address {
-	if a = over(a, Address()); a.Prefix == "" && a.Pattern == "" {
+	omitted := a.Distribution == "" || a.DistributionOmitted
+	a = over(a, Address())
+	a.DistributionOmitted = omitted
+	if a.Prefix == "" && a.Pattern == "" {
 		a.Pattern = "#"
 	}
 	var err error

@@ -27,7 +27,7 @@ type Spec struct {
 	Share     string // the name of a shared subscription; empty if each receiver gets every message
 	Container string // the container-id that Share belongs to; empty if it is global
 	Filter    string // of a shared subscription: the Key of its filter.Filter, or of a placeholder (SetFilter)
-	// Implicit says that Address matches no address section, and is a topic only for JMS subscribers. It is never a pattern
+	// Implicit says that no section gives Address a distribution, so it is a topic only for JMS subscribers. It is never a pattern
 	// then.
 	Implicit bool
 }

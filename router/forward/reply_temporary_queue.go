@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"slices"
 	"time"
 
 	"sluice/amqp/transport"
@@ -10,11 +11,15 @@ import (
 	"sluice/router/internal/forwarding/absence"
 )
 
-// This file holds replies at a temporary queue until its consumer attaches. A JMS requester may create its temporary queue,
-// send the request, and only then create the consumer. While the queue has no consumer, a placeholder consumer (a
-// destination without a link or credit) stands in, so replies wait at the address. The requester's send returns only after
-// the service has replied, so the router accepts such replies at once, before it has delivered them, if they are small and
-// it can afford to keep them (acceptEarly).
+// This file holds replies at a temporary queue until their consumer attaches. A JMS requester may create its temporary queue,
+// send the request, and only then create the consumer, which may select its own reply among those of other threads. While the
+// queue has no consumer without a filter, a placeholder consumer (a destination without a link, credit or filter) stands in
+// for the future ones. So a reply that no consumer selects waits at the address, in a queue where it blocks no other reply.
+// The requester's send returns only after the service has replied, so the router accepts such replies at once, before it has
+// delivered them, if they are small and it can afford to keep them (acceptEarly).
+//
+// When a consumer with a filter attaches, the waiting replies pass through the filters again, in the filter backlog. That
+// keeps them in order, and charges the work to the consumer's connection.
 //
 // The queue lasts as long as the link that created it, or a consumer, is attached. The methods of lockedAddress need the
 // lock of the address held.
@@ -40,8 +45,28 @@ func (a lockedAddress) hasCreator() bool {
 	return false
 }
 
-// awaitsConsumer reports whether the address is a temporary queue without a consumer.
+// awaitsConsumer reports whether the address is a temporary queue that has no consumer, or only consumers with filters.
 func (a lockedAddress) awaitsConsumer() bool { return a.replies != nil && a.placeholder() != nil }
+
+// unclaimed reports whether the replies in q wait for a future consumer, because no attached consumer may take them.
+func (a lockedAddress) unclaimed(q *queue) bool {
+	claims := func(dest *Destination) bool { return !dest.vacant() && q.may(dest) }
+	return a.awaitsConsumer() && !q.awaitsFilters() && !slices.ContainsFunc(a.dests.list, claims)
+}
+
+// countPassedOver returns the number of replies that wait although the temporary queue has consumers, because these do not
+// select them.
+func (a lockedAddress) countPassedOver() (n int) {
+	if !a.awaitsConsumer() || len(a.dests.list) == 1 {
+		return 0
+	}
+	for q := range a.queues {
+		if a.unclaimed(q) {
+			n += q.len()
+		}
+	}
+	return n
+}
 
 // acceptEarly accepts d, a reply that has just been queued for a future consumer, if the queue can afford to keep it.
 func (a lockedAddress) acceptEarly(d *links.Delivery, by *transport.Conn) {
@@ -51,7 +76,7 @@ func (a lockedAddress) acceptEarly(d *links.Delivery, by *transport.Conn) {
 	case !d.Complete(), d.Largest() > maxEarlyReply:
 	case d.Shares() > 0, d.IsBranch(), d.Left() < d.Len(): // its outcome also depends on other destinations or messages
 	default:
-		d.AcceptEarly(by)
+		d.KeepReply(by)
 	}
 }
 
@@ -65,15 +90,21 @@ func (a lockedAddress) burdensSender(d *links.Delivery) bool {
 // sweepEarlyReplies drops the replies that have waited too long for a consumer, and reports whether there were any. Their
 // outcome is modified with delivery-failed, because another router would only send a released reply again. The limit is
 // consumerWait if a service waits for the outcome, and absence.Long otherwise. A complete reply that is already settled is
-// dropped only if it also burdens its sender.
+// dropped only if it also burdens its sender. While there are consumers, a reply beyond the limits of acceptEarly must not
+// keep the credit that its service needs for their replies, so it is dropped even if it is settled.
 func (a lockedAddress) sweepEarlyReplies(now int64) (dropped bool) {
 	if !a.awaitsConsumer() {
 		return false
 	}
+	hasConsumers := len(a.dests.list) > 1
 	overdue := func(d *links.Delivery) bool {
 		waited := now - max(d.Arrived, a.placeholder().since)
 		switch {
 		case !d.Complete():
+		case hasConsumers && d.BlocksService() && !d.AcceptedEarly():
+			return waited >= unreadPatience
+		case hasConsumers && d.Presettled() && !d.AcceptedEarly():
+			return waited >= int64(absence.Long)
 		case d.Settled():
 			return waited >= int64(absence.Long) && a.burdensSender(d)
 		case d.Unchecked(), d.Presettled(): // no service waits for its outcome
@@ -82,21 +113,59 @@ func (a lockedAddress) sweepEarlyReplies(now int64) (dropped bool) {
 		return waited >= consumerWait
 	}
 	for q := range a.queues {
-		dropped = a.dropIf(q, causeNoConsumer, overdue) > 0 || dropped
+		if a.unclaimed(q) {
+			dropped = a.dropIf(q, causeNoConsumer, overdue) > 0 || dropped
+		}
 	}
 	return dropped
 }
 
-// handleConsumerAttached removes the placeholder consumer of a temporary queue to which dest has just been added. If dest
-// has a filter, the queued replies enter the address again, so that the filter is applied to them.
-func (a lockedAddress) handleConsumerAttached(dest *Destination) {
-	a.removePlaceholder()
-	if dest.wants == nil {
+// handleConsumerAttached is called when dest has been added to a reply address. A consumer without a filter takes every
+// reply, and so replaces the placeholder.
+func (a lockedAddress) handleConsumerAttached(dest *Destination, by *transport.Conn) {
+	switch {
+	case dest.wants != nil:
+		a.replies.filtersAdded++
+		a.filterAgain(by)
+	case a.awaitsConsumer():
+		a.removePlaceholder()
+	}
+}
+
+// handleConsumerLeaving is called before dest is removed from a reply address. At a temporary queue, it makes the replies
+// that dest has not taken wait for the next consumer.
+func (a lockedAddress) handleConsumerLeaving(dest *Destination, by *transport.Conn) {
+	takesAll := func(other *Destination) bool { return other != dest && other.wants == nil }
+	if v := a.placeholder(); v != nil {
+		for q := range a.queues {
+			if q.may(dest) {
+				v.since = now(by) // these replies begin to wait for a consumer only now
+			}
+		}
+	} else if !slices.ContainsFunc(a.dests.list, takesAll) && a.hasCreator() {
+		a.addPlaceholder(by)
+	}
+}
+
+// filterAgain moves the queued replies of a temporary queue to the filter backlog, ahead of the newer replies there.
+func (a lockedAddress) filterAgain(by *transport.Conn) {
+	if a.replies == nil || a.waits.count == 0 || a.dests.selection == nil || a.evaluator() == nil || !a.hasCreator() {
 		return
 	}
-	for q := range a.queues {
-		a.dropIf(q, causeNewFilter, everyDelivery)
+	b := a.ensureBacklog(a.evaluator())
+	for _, q := range slices.Collect(a.queues) {
+		a.remote.noteReturned(q, q.len()) // they count as arrivals again when they leave the backlog
+		b.takeBack(q, by)
 	}
+	if !b.scheduled {
+		b.schedule()
+	}
+}
+
+// missesConsumer reports whether a consumer with a filter has attached to a reply address since the snapshot of e was taken.
+// The results must not be used then, because that consumer may be waiting for one of the replies.
+func (e *evaluation) missesConsumer(a lockedAddress) bool {
+	return a.replies != nil && e.hasFilters() && e.filtersAdded != a.replies.filtersAdded
 }
 
 // closedToReceivers reports whether a is a generated reply address that ends with its last receiver. Only a temporary
@@ -104,6 +173,12 @@ func (a lockedAddress) handleConsumerAttached(dest *Destination) {
 func (a lockedAddress) closedToReceivers() bool {
 	name, _ := address.ParseKey(a.Key)
 	return reserved.Generated(name) && !a.hasCreator()
+}
+
+// isTemporaryTopic reports whether a is a temporary topic whose creator is still attached.
+func (a lockedAddress) isTemporaryTopic() bool {
+	name, _ := address.ParseKey(a.Key)
+	return a.multicasts() && reserved.Generated(name) && a.hasCreator()
 }
 
 // handleCreatorDetached is called when the link that created a temporary destination has detached. It ends the wait for a

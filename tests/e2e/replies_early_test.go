@@ -11,7 +11,6 @@ import (
 	. "sluice/amqp/amqptest"
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
-	"sluice/router/forward"
 	"sluice/tests/harness/bubble"
 	"sluice/tests/harness/slow"
 )
@@ -83,18 +82,19 @@ func TestEarlyReply_WaitsForEachConsumer(t *testing.T) {
 }
 
 func TestEarlyReply_MeetsTheSelector(t *testing.T) {
-	withTemporaryQueue(t, func(_ *network, at *bubble.Router, client *Peer, service *topicSender, address string) {
+	withTemporaryQueue(t, func(n *network, at *bubble.Router, client *Peer, service *topicSender, address string) {
 		sendAcceptedReplies(service, address, 3, 10)
 		a := Receiving("consumer", 1, address)
 		a.Source.Capabilities, a.Source.Filter = []amqp.Symbol{"temporary-queue"}, filterSetOf(jmsSelectorCode, "k > 0")
 		client.Write(a, Flow(1, 0, 10))
 		synctest.Wait()
 		wantReplies(client, "[1 2]")
-		var lost uint64
-		at.Inside().Shared.Table.All(func(a *forward.Address) { lost += a.Stats.Dropped() })
-		if lost != 1 {
-			client.T.Errorf("%d replies count as lost, want the one that does not match", lost)
-		}
+		client.Write(Accept(0), Accept(1))
+		wait(120)
+		wantDrops(n, at, 0, 0)
+		client.Write(Detach(0, true)) // the consumer stays
+		wait(3)
+		wantDrops(n, at, 1, 0)
 	})
 }
 

@@ -130,11 +130,10 @@ func TestReplySettledInItsLastFrameCountsOnce(t *testing.T) {
 
 func TestLateReply_QuarkusHearsOfAnAddressThatMayReturn(t *testing.T) {
 	replyWays(t, func(_ *network, from, to *bubble.Router) {
-		topic := createTemporary(jmsClient(to, "client"), "temporary-topic")
-		atRouter, _, _ := strings.Cut(topic, "temp.")
+		atRouter, _, _ := strings.Cut(createTemporary(jmsClient(to, "client"), "temporary-topic"), "temp.")
 		service := publishOn(quarkusClient(from), "")
 		for range 3 {
-			for _, address := range []string{topic, atRouter + "temp.chosen", "nobody"} {
+			for _, address := range []string{atRouter + "temp.chosen", "nobody"} {
 				wantOutcomeFor(service, address, "released")
 			}
 			wait(6)

@@ -19,56 +19,61 @@ import (
 const hiddenText = "this text is not valid here, and is not shown because it may be a part of a password. " +
 	`Write a password on one line, as NAME: "PASSWORD", with \" for a quote in it; "sluice explain" lists the valid names`
 
-// passwordPattern matches the word "password", even if it is abbreviated or misspelled.
-var passwordPattern = `pass?wo?r?d|` + withOneTypo("password")
+// passwordPattern matches the word "password" or its beginning, even with one letter missing, wrong, added or swapped.
+const passwordPattern = `pas+[a-z]?w|pass[a-z]?ord|[a-z]{2,4}sword`
 
-// secretName matches the name of a password, even if it is misspelled. Its group is the text that follows the name.
-var secretName = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?is)(?:` + passwordPattern + `|` + withOneTypo("secret") + `)(?:-?file)?(.*)`)
-})
-
-// withOneTypo returns a pattern that matches word, also with one letter missing, wrong, added, or swapped with the next one.
-func withOneTypo(word string) string {
-	forms := []string{word}
-	for i := range len(word) {
-		forms = append(forms, word[:i]+`[a-z]?`+word[i+1:])
-		if i > 0 {
-			added := word[:i] + `[a-z]` + word[i:]
-			swapped := word[:i-1] + word[i:i+1] + word[i-1:i] + word[i+1:]
-			forms = append(forms, added, swapped)
-		}
-	}
-	return strings.Join(forms, "|")
-}
+var (
+	// secretName matches a name that may be that of a password.
+	secretName = regexp.MustCompile(`(?i)` + passwordPattern + `|secret\b`)
+	// joinedSecret matches a password attribute inside another value. YAML joins an indented line to the preceding value if the
+	// line has no colon with a space after it.
+	joinedSecret = regexp.MustCompile(`(?i)\s\W*(sasl-?)?(` + passwordPattern + `)`)
+	// reference matches a value that only says where a password is.
+	reference = regexp.MustCompile(`^"?(env:\w+|file:[^\s,"]+|\$\{\w+\})"?\s*($|[\n,}#])`)
+	// closedQuotes matches a value that begins with a quoted text.
+	closedQuotes = regexp.MustCompile(`^"([^"\\\n]|\\.)*"`)
+)
 
 // A secretTracker finds the names that may be a part of a password.
 type secretTracker struct {
 	afterSecret bool             // no valid name has followed the latest password
+	quoted      bool             // that password was in quotes
 	suspects    map[Position]int // the first suspect column of each line; the key has no column
 }
 
-// noteName must be called for the names of a file in their order, before any problem with the name is reported.
-func (t *secretTracker) noteName(name string, pos Position) {
-	secret := secretName().FindStringSubmatch(name)
-	mayBePart := t.afterSecret || (secret != nil && secret[1] != "")
+// noteName must be called for the names of a file in their order, before any problem with the name is reported. written
+// begins with the name's value as the file has it, and is empty if the name lacks a colon or a value.
+func (t *secretTracker) noteName(name string, pos Position, written string) {
+	secret := secretName.MatchString(name)
+	opensMap := strings.HasPrefix(written, "{")
+	wellFormed := opensMap || (written != "" && !strings.ContainsAny(name, " \t=;,\"'"))
+	mayBePart := (t.afterSecret && !(t.quoted && wellFormed)) || (secret && !wellFormed)
 	// After many suspects the file cannot be valid, and the slow comparison of names is skipped.
 	suspect := mayBePart && (t.hides(pos) || len(t.suspects) > maxMistakes || !resemblesName(name))
-	t.afterSecret = suspect || secret != nil
+	// Users choose the names of some maps, such as user groups.
+	t.afterSecret = suspect || (secret && !reference.MatchString(written) && (!opensMap || resemblesName(name)))
+	t.quoted = t.afterSecret && !suspect && closedQuotes.MatchString(written)
 	if suspect {
 		t.hideFrom(pos)
 	}
 }
 
-// joinedSecret matches a password attribute inside another value. YAML joins an indented line to the preceding value if the
-// line has no colon with a space after it.
-var joinedSecret = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?is)\s\W*(?:sasl-?)?(?:` + passwordPattern + `).`)
-})
+// valueAfter returns the argument "written" of noteName for the text that follows a name.
+func valueAfter(rest string) string {
+	if written, found := strings.CutPrefix(trimLeft(rest), ":"); found {
+		return trimLeft(written)
+	}
+	return ""
+}
 
-// noteValue must be called for the value of each attribute, before the value is checked.
+// noteValue must be called for each attribute of a section, before its value is checked. It skips maps, which hold no
+// passwords, but many names that users choose.
 func (t *secretTracker) noteValue(name string, v value) {
-	if !files.IsSecret(name) && joinedSecret().MatchString(v.text) {
+	if !files.IsSecret(name) && joinedSecret.MatchString(v.text) {
 		t.hideFrom(v.pos)
+	}
+	for _, item := range v.items {
+		t.noteValue(name, item)
 	}
 }
 

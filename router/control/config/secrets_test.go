@@ -99,3 +99,52 @@ func TestPasswordWithMisspelledNameIsNeverQuoted(t *testing.T) {
 		}
 	}
 }
+
+func TestOrdinaryNamesHideNoWarning(t *testing.T) {
+	layouts := map[string]string{
+		"flow.yaml":  "vhost:\n- hostname: h\n  groups:\n    %: {users: ann, targets: \"a/#, %\", remoteHosts: \"*\"}\n    clerks: {users: bob}\n",
+		"block.yaml": "vhost:\n- hostname: h\n  groups:\n    %:\n      users: ann\n      remoteHosts: \"*\"\n      targets: a/#, %\n    clerks:\n      users: bob\n",
+		"x.json":     `{"vhost": {"hostname": "h", "groups": {"%": {"users": "ann", "targets": "a/#, %", "remoteHosts": "*"}, "clerks": {"users": "bob"}}}}`,
+		"x.conf":     "vhost {\n hostname: h\n groups: {\n  %: {\n   users: ann\n   remoteHosts: *\n   targets: \"a/#, %\"\n  }\n  clerks: {\n   users: bob\n  }\n }\n}\n",
+	}
+	for _, group := range strings.Fields("secretaries password-reset discrete-io top-secret reset-password passwords passport") {
+		for file, layout := range layouts {
+			c, problems := LoadText(file, strings.ReplaceAll(layout, "%", group), Options{ID: "R"})
+			if c == nil {
+				t.Fatal(problems)
+			}
+			got := ""
+			for _, p := range c.Warnings {
+				got += p.Text + "\n"
+			}
+			if strings.Contains(got, hiddenText) || !strings.Contains(got, "has no remoteHosts") || !strings.Contains(got, "is not a pattern") {
+				t.Errorf("%s with the group %s:\n%s", file, group, got)
+			}
+		}
+	}
+}
+
+func TestUnknownSettingAfterACompletePasswordIsNamed(t *testing.T) {
+	t.Setenv("PW", "x")
+	for file, layout := range map[string]string{
+		"block.yaml": "connector:\n  host: h\n  saslPassword: %\n  virtualHost: prod\n",
+		"flow.yaml":  "connector: {host: h, saslPassword: %, virtualHost: prod}\n",
+		"map.yaml":   "connector:\n  host: h\n  saslPassword: %\n  virtualHost: {name: prod}\n",
+		"x.conf":     "connector {\n  host: h\n  saslPassword: %\n  virtualHost: prod\n}\n",
+		"x.json":     `{"connector": {"host": "h", "saslPassword": %, "virtualHost": "prod"}}`,
+	} {
+		passwords := []string{`"env:PW"`, `"file:/run/secrets/pw"`, `"${PW}"`, `"a, \"b"`}
+		if file != "x.json" {
+			passwords = append(passwords, "env:PW", "file:/run/secrets/pw")
+		}
+		for _, password := range passwords {
+			got := mistakesOf(file, strings.ReplaceAll(layout, "%", password))
+			if !strings.Contains(got, `connector has no attribute "virtualHost"`) {
+				t.Errorf("%s with %s: %s", file, password, got)
+			}
+		}
+	}
+	if got := mistakesOf("x.yaml", "connector: {saslPasswordCommand: vault}"); !strings.Contains(got, `no attribute "saslPasswordCommand"`) {
+		t.Errorf("a guessed setting: %s", got)
+	}
+}

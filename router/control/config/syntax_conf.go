@@ -88,7 +88,7 @@ func (p *confParser) line(start, end int) (after int) {
 	text := p.src.text[start:end]
 	name, rest := cutWord(text)
 	if text != "" && text[0] != '}' && text[0] != '#' {
-		p.report.secrets.noteName(cmp.Or(name, text), p.src.at(start))
+		p.report.secrets.noteName(cmp.Or(name, text), p.src.at(start), valueAfter(rest))
 	}
 	if colon := trimLeft(rest); strings.HasPrefix(colon, ":") && name != "" {
 		valueText := trimLeft(colon[1:])

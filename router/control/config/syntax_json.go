@@ -114,7 +114,7 @@ func (j *jsonParser) fail(expected string) bool {
 		j.report.mistake(pos, "there must be %s here; put a password in double quotes, and write a quote in it as \\\"", expected)
 		return false
 	case word != "" && expected == aName:
-		j.report.secrets.noteName(word, pos)
+		j.report.secrets.noteName(word, pos, valueAfter(rest[len(word):]))
 		j.report.mistake(pos, "names must be in double quotes; use %s", quoted(word))
 		return false
 	case word != "" && expected == aValue:
@@ -264,7 +264,7 @@ func (j *jsonParser) mapValue(v value, depth int) (value, bool) {
 		if a.name, ok = j.str(); !ok {
 			return v, false
 		}
-		j.report.secrets.noteName(a.name, a.pos)
+		j.report.secrets.noteName(a.name, a.pos, valueAfter(j.src.text[j.next:j.end]))
 		j.secret = j.report.secrets.afterSecret
 		if !j.take(':') {
 			return v, j.fail("a colon")

@@ -37,6 +37,7 @@ var pathName = regexp.MustCompile(`(?i)(file|dir|path|db|root|output)$`)
 func checkText(sections []section, r *reporter) []section {
 	for _, s := range sections {
 		for _, a := range s.attrs {
+			r.secrets.noteValue(a.name, a.value)
 			checkValueText(a.name, a.value, r)
 			checkDuplicateKeys(a, r)
 		}
@@ -45,7 +46,6 @@ func checkText(sections []section, r *reporter) []section {
 }
 
 func checkValueText(name string, v value, r *reporter) {
-	r.secrets.noteValue(name, v)
 	first, _ := utf8.DecodeRuneInString(v.text)
 	last, _ := utf8.DecodeLastRuneInString(v.text)
 	if err := files.CheckUTF8(v.text); err != nil && !files.IsSecret(name) && !pathName.MatchString(name) {

@@ -2,6 +2,7 @@ package config
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 
 	"sluice/router/control/files"
@@ -48,9 +49,22 @@ func yamlValue(file string, y *files.YAMLValue, secrets *secretTracker) value {
 			if len(y.Values[i].Values) > 0 && key.pos.Column == 1 { // a section, and not the rest of a password
 				secrets.afterSecret = false
 			}
-			secrets.noteName(key.text, key.pos)
+			secrets.noteName(key.text, key.pos, asWritten(y.Values[i]))
 			v.attrs[i] = attr{name: key.text, pos: key.pos, value: yamlValue(file, y.Values[i], secrets)}
 		}
 	}
 	return v
+}
+
+// asWritten returns the beginning of a value in the spelling that all syntaxes share.
+func asWritten(y *files.YAMLValue) string {
+	switch {
+	case y.Kind == files.YAMLMap:
+		return "{"
+	case y.Kind == files.YAMLList:
+		return "["
+	case y.Quoted:
+		return strconv.Quote(y.Text)
+	}
+	return y.Text
 }

@@ -28,6 +28,7 @@ type YAMLValue struct {
 	Kind         YAMLKind
 	Line, Column int
 	Text         string       // a scalar exactly as written: 0123, 1e3, True
+	Quoted       bool         // the scalar is in quotes
 	Keys         []*YAMLValue // of a map, in order; duplicates are kept
 	Values       []*YAMLValue // of a list or a map
 
@@ -104,6 +105,7 @@ func (r *resolver) resolve(node ast.Node) (*YAMLValue, error) {
 		v.Text = t.Value
 	case *ast.StringNode, *ast.InfinityNode, *ast.NanNode:
 		v.Text = scalarText(t)
+		v.Quoted = t.Type == token.DoubleQuoteType || t.Type == token.SingleQuoteType
 	case *ast.IntegerNode, *ast.FloatNode:
 		v.Text = scalarText(t)
 		if decimal.MatchString(v.Text) {

@@ -18,10 +18,7 @@ import (
 	"sluice/router/listen"
 )
 
-const (
-	discoverInterval = time.Second
-	discoveredPrefix = "discovered/" // followed by the site's name, it is the name of a discovered connector
-)
+const discoverInterval = time.Second
 
 // discover maintains a connector to each site that the member should connect to, until ctx is done. It creates and deletes
 // the connectors in the store, as a management client could.
@@ -60,7 +57,7 @@ func (s *Server) planConnectors(profile string, m *enroll.Member, without string
 		if cmp.Or(c.TunnelSSLProfile, c.SSLProfile) != profile {
 			continue
 		}
-		if site, ok := strings.CutPrefix(c.Name, discoveredPrefix); ok {
+		if site, ok := strings.CutPrefix(c.Name, config.DiscoveredPrefix); ok {
 			p.discovered[site] = e
 			continue
 		}
@@ -165,7 +162,7 @@ func (s *Server) dialerTo(site enroll.Site, mesh *tlsprofile.Profile) listen.Dia
 // connectorTo redirects c to a site. Its role, proxy, cost and limits stay.
 func connectorTo(site enroll.Site, c config.Connector, profile string) config.Connector {
 	at := site.Address
-	c.Pos, c.Name, c.DiscoverSites, c.PeerIDs = config.Position{}, discoveredPrefix+site.Name, false, []string{site.Name}
+	c.Pos, c.Name, c.DiscoverSites, c.PeerIDs = config.Position{}, config.DiscoveredPrefix+site.Name, false, []string{site.Name}
 	c.Host = at.Host
 	c.Port = at.Port
 	c.WebSocket = at.Scheme != ""

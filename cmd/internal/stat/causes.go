@@ -46,9 +46,25 @@ func (p *problem) accountsFor(effect *problem) bool {
 	return effect.cause != "" && (p.cause == effect.cause || slices.Contains(p.explains, effect.cause))
 }
 
-// Diagnose returns the heading and text of the first entry of "sluice stat problems" that concerns an address. It returns
-// "" if there is none. The text is escaped, because it contains names that other clients have chosen.
-func Diagnose(ctx context.Context, routers []Router, address string) (string, error) {
+// blocks reports whether p can make a sender to its address wait now. connection is the number of that sender's connection.
+// Past losses, refusals of other clients and the like cannot.
+func (p *problem) blocks(connection string) bool {
+	switch p.kind {
+	case measure.NoReceivers, measure.StuckReceiver, measure.SlowSubscriber, measure.WaitingStream, measure.RedeliveryQuota,
+		measure.SlowFilters, measure.FailingAutoLink, measure.RefusedTopic, measure.WrongSpelling:
+		return true
+	case measure.FullAddress, measure.UnsettledLimit: // with a connection, they are limits of one sender
+		return p.connection == "" || p.connection == connection
+	case measure.FailingMessages: // with a cause, it only counts the outcomes that senders have had
+		return p.cause == ""
+	}
+	return false
+}
+
+// Diagnose returns the heading and text of the first entry of "sluice stat problems" that can block a sender to an address,
+// on the connection with the given number. It returns "" if there is none. The text is escaped, because it contains names that
+// other clients have chosen.
+func Diagnose(ctx context.Context, routers []Router, address, connection string) (string, error) {
 	var all []*item
 	look := &Look{Options: Options{View: Problems, Format: JSON}, Out: io.Discard}
 	look.everyProblem = func(sorted []*item) { all = slices.Clone(sorted) }
@@ -56,8 +72,7 @@ func Diagnose(ctx context.Context, routers []Router, address string) (string, er
 		return "", err
 	}
 	effects := slices.DeleteFunc(slices.Clone(all), func(i *item) bool {
-		// Jobs that were given up in the past do not block a sender now.
-		return i.problem.address != address || i.problem.kind == measure.GivenUpJobs
+		return i.problem.address != address || !i.problem.blocks(connection)
 	})
 	for _, root := range rootCauses(all) {
 		if slices.ContainsFunc(effects, func(i *item) bool { return root.problem.accountsFor(i.problem) }) {
@@ -70,8 +85,9 @@ func Diagnose(ctx context.Context, routers []Router, address string) (string, er
 // maxSearchedLinks is the largest number of links at which SenderWait searches a router, which has to visit all of them.
 const maxSearchedLinks = 10_000
 
-// A Wait says why a sending link is held up at a work queue. It is zero for any other reason, or if the router does not say.
+// A Wait describes a sending link that is held up. It is zero if the router does not say.
 type Wait struct {
+	Connection  string // the number of the link's connection
 	DeadLetters string // the dead-letter address at which the link's jobs wait
 	Durable     bool   // the link's jobs are durable, so the queue does not accept them on arrival
 }
@@ -87,21 +103,24 @@ func SenderWait(ctx context.Context, c management.Caller, link string) Wait {
 			return Wait{}
 		}
 	}
-	own := management.Query{Type: schema.Prefix + "router.link", Wanted: []string{"linkName", "waitReason", waitsForAddress}}
+	own := management.Query{Type: schema.Prefix + "router.link", Wanted: []string{"linkName", "connectionId", "waitReason", waitsForAddress}}
 	own.Where = []management.Condition{{Attributes: []string{"linkName"}, In: []string{link}}}
 	for page, err := range own.Run(ctx, c) {
 		if err != nil {
 			return Wait{}
 		}
 		for _, o := range page.Objects() {
-			switch m := o.Map(); {
-			case m["linkName"] != link:
-			case m["waitReason"] == "dead-letter":
-				key, _ := m[waitsForAddress].(string)
-				return Wait{DeadLetters: split(key).address}
-			case m["waitReason"] == "durable-job":
-				return Wait{Durable: true}
+			m := o.Map()
+			if m["linkName"] != link {
+				continue
 			}
+			wait := Wait{Durable: m["waitReason"] == "durable-job"}
+			wait.Connection, _ = m["connectionId"].(string)
+			if m["waitReason"] == "dead-letter" {
+				key, _ := m[waitsForAddress].(string)
+				wait.DeadLetters = split(key).address
+			}
+			return wait
 		}
 	}
 	return Wait{}

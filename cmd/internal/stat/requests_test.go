@@ -132,6 +132,16 @@ func TestDiagnosisOfAnAddress(t *testing.T) {
 	}
 	a := agentWith("problem",
 		problem(measure.GivenUpJobs, "jobs", "given up"),
+		problem(measure.SubscriptionLoss, "past", "lost"),
+		problem(measure.IdleReceiver, "past", "closed"),
+		problem(measure.PersistentRefusal, "past", "another client is refused"),
+		problem(measure.FailingMessages, "past", "rejected", "cause", "failing/past"),
+		problem(measure.FailingMessages, "retried", "a worker fails"),
+		problem(measure.SubscriptionLoss, "both", "lost earlier", "critical", true),
+		problem(measure.SlowSubscriber, "both", "slow now"),
+		problem(measure.UnsettledLimit, "own", "this link", "connectionId", uint64(123456789)),
+		problem(measure.UnsettledLimit, "other", "another link", "connectionId", uint64(123456790)),
+		problem(measure.FullAddress, "full", "full"),
 		problem(measure.NoReceivers, "p", "nobody reads p", "cause", "p"),
 		problem(measure.StuckReceiver, "s", "a\nb\x1b[2J is stuck"),
 		problem(measure.NoReceivers, "q", "nobody reads q", "cause", "q"),
@@ -139,8 +149,9 @@ func TestDiagnosisOfAnAddress(t *testing.T) {
 	)
 	for address, want := range map[string]string{
 		"jobs": "", "well": "", "p": "Heading: nobody reads p", "q": "Heading: the broker is down", "s": `Heading: a\nb\x1b[2J is stuck`,
+		"past": "", "retried": "Heading: a worker fails", "both": "Heading: slow now", "own": "Heading: this link", "other": "", "full": "Heading: full",
 	} {
-		if got, err := Diagnose(t.Context(), []Router{{ID: "A", Node: a}}, address); got != want || err != nil {
+		if got, err := Diagnose(t.Context(), []Router{{ID: "A", Node: a}}, address, "123456789"); got != want || err != nil {
 			t.Errorf("%s: got %q, %v; want %q", address, got, err, want)
 		}
 	}

@@ -41,6 +41,7 @@ var _ interface {
 	SectionDigests() map[string]string
 	Subscriptions() []measure.Subscription
 	Traffic() []traffic.Address
+	UnreachableRouters() []string
 } = managed{}
 
 // This package cannot import the parameter types of Trace, so package live checks its signature.

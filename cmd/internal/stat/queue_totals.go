@@ -35,7 +35,11 @@ var sectionQuery = management.Query{
 	Type: schema.Prefix + "router.config.address", Wanted: []string{"prefix", "pattern", "workQueue", "singleActive", "deadLetterAddress"},
 }
 
-// absenceQuery reads the problems that name a router which has dropped out of the mesh.
+// unreachableQuery reads the routers that a router misses at this moment.
+var unreachableQuery = management.Query{Type: schema.Prefix + "router", Wanted: []string{"unreachableRouters"}}
+
+// absenceQuery reads the problems that name a router which has dropped out of the mesh. They can take 20 s to appear, but older
+// routers have nothing else.
 var absenceQuery = management.Query{Type: schema.Prefix + "problem", Wanted: []string{"kind", "subject"}}
 
 // An addressTotal is the sum of one address over all routers. It is also kept for an address that is no work queue, because
@@ -161,13 +165,26 @@ func readQueues(ctx context.Context, r Router, findAbsent bool) (*queueReport, e
 	if !findAbsent {
 		return report, nil
 	}
+	report.absent, err = readAbsent(ctx, r)
+	return report, err
+}
+
+// readAbsent returns the IDs of the routers that r misses.
+func readAbsent(ctx context.Context, r Router) (ids []string, err error) {
+	self, _, err := readAll(ctx, r, unreachableQuery)
+	if err != nil {
+		return nil, err
+	}
+	for i := range self {
+		ids = append(ids, self[i].texts("unreachableRouters")...)
+	}
 	problems, _, err := readAll(ctx, r, absenceQuery)
 	for _, p := range problems {
 		if kind := measure.ProblemKind(p.text("kind")); kind == measure.LostRouter || kind == measure.UnreachableSite {
-			report.absent = append(report.absent, p.text("subject"))
+			ids = append(ids, p.text("subject"))
 		}
 	}
-	return report, err
+	return ids, err
 }
 
 // readAll returns the rows of all pages of a query, and the attributes of the first page.

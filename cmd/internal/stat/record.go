@@ -111,3 +111,14 @@ func words(v any) any {
 	}
 	return nil
 }
+
+// texts returns the strings of an attribute that is a list.
+func (r *Record) texts(name string) (texts []string) {
+	list, _ := management.Plain(r.get(name)).([]any)
+	for _, v := range list {
+		if text, ok := v.(string); ok {
+			texts = append(texts, text)
+		}
+	}
+	return texts
+}

@@ -31,7 +31,7 @@ func TestValuesDerivedFromAttributes(t *testing.T) {
 		{causeOf(recordOf("kind", "lost-router", "subject", "B")), "lost-router/B"},
 		{causeOf(recordOf("kind", "lost-router", "subject", "B", "cause", "c")), "c"},
 		{causeOf(recordOf("kind", "no-receivers", "text", "t")), ""},
-		{explainedBy(recordOf("explains", []any{"a", int32(1), "b"})), []string{"a", "b"}},
+		{recordOf("explains", []any{"a", int32(1), "b"}).texts("explains"), []string{"a", "b"}},
 		{words(float32(1.5)), 1.5},
 		{words(map[string]any{"b": true, "a": nil, "c": int32(1000)}), "a=-, b=yes, c=1,000"},
 		{string(object(recordOf("a", int32(1), "a", int32(2), "b", nil), "now", nil, nil)), `{"router":"A","time":"now","a":1}` + "\n"},

@@ -70,3 +70,24 @@ func (st *State) Forget(id string) (was bool) {
 	st.Network.Forget(id)
 	return true
 }
+
+// UnreachableRouters returns the IDs of the routers that may hold messages, and that this router cannot reach: those that are
+// lost, and the sites that it has not seen since it started. Unlike the problems, it allows no time for their return.
+func (st *State) UnreachableRouters() (ids []string) {
+	// The connection of an edge router lingers for a moment after its links have ended, and only then counts as vanished.
+	for _, c := range st.All() {
+		if e, ok := c.Peer().(interface{ Missed() bool }); ok && e.Missed() && !st.reachesEdge(c.Handler.Container) {
+			ids = append(ids, c.Handler.Container)
+		}
+	}
+	lost := st.lostEdges()
+	if st.Network != nil {
+		lost = append(lost, st.Network.Status().Lost...)
+	}
+	for _, l := range lost {
+		ids = append(ids, l.ID)
+	}
+	ids = slices.DeleteFunc(append(ids, st.unseenSites()...), st.revoked)
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}

@@ -1,6 +1,8 @@
 package live
 
 import (
+	"time"
+
 	"sluice/router/address"
 	"sluice/router/control/internal/problems"
 )
@@ -36,4 +38,22 @@ func (v *survey) trackSites(ids []string) {
 func (st *State) reachesEdge(id string) bool {
 	a, dormant := st.Shared.Table.Peek(address.Address{Class: address.Edge, Text: id})
 	return dormant != nil || (a != nil && a.View().Destinations > 0)
+}
+
+// unseenSites returns the sites of the mesh that this router has never reached.
+func (st *State) unseenSites() (ids []string) {
+	if st.Sites == nil {
+		return nil
+	}
+	v := &survey{State: st, s: problems.Snapshot{Now: time.Now(), Revoked: st.revoked(st.Router.ID)}}
+	sites := st.Sites()
+	st.looking.Lock()
+	defer st.looking.Unlock()
+	v.trackSites(sites)
+	for _, site := range v.s.Sites {
+		if !site.Seen {
+			ids = append(ids, site.ID)
+		}
+	}
+	return ids
 }

@@ -43,6 +43,9 @@ func (d *Desk) routerKind() *kind {
 			}
 			v["sectionDigests"] = digests
 		}
+		if r, ok := d.router.(interface{ UnreachableRouters() []string }); ok {
+			v["unreachableRouters"] = texts(r.UnreachableRouters())
+		}
 		return k.fill(to, routerID, v), true
 	}
 	k.named = func(name string) (string, bool) {

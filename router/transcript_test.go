@@ -115,7 +115,7 @@ func (s *scene) run(text string) *Router {
 	s.t.Helper()
 	logs := logging.New(logging.Options{Stderr: io.Discard, Levels: new(logging.AtLeast(logging.Info))})
 	s.t.Cleanup(logs.Close)
-	r, err := Start(Options{Config: s.load(text), Logs: logs, Sockets: s.net, Version: "1.2"})
+	r, err := Start(Options{Config: s.load(text), Logs: logs, Sockets: s.net, Version: "1.2", NumberFromOne: true})
 	noError(s.t, err)
 	s.t.Cleanup(func() { noError(s.t, r.Close()) })
 	if s.Router == nil {

@@ -24,7 +24,7 @@ func TestAStuckReceiverIsNamed(t *testing.T) {
 	}
 	log := new(syncBuffer)
 	logs := logging.New(logging.Options{Stderr: log, Stdout: log})
-	r, err := router.New(router.Options{Config: cfg, Logs: logs})
+	r, err := router.New(router.Options{Config: cfg, Logs: logs, NumberFromOne: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -81,13 +81,16 @@ type backgroundCommand struct {
 	output    chan string
 }
 
-func newShellSession(t *testing.T) *shellSession {
+func newShellSession(t *testing.T, changes ...func(*bubble.Options)) *shellSession {
 	s := &shellSession{t: t, cables: map[string]*bubble.Cable{}, options: bubble.Options{PipeBytes: 256 << 10, Addresses: []config.Address{
 		{Prefix: "jobs", WorkQueue: true},
 		{Prefix: "news", Distribution: "multicast"},
 		{Prefix: "sensors", Distribution: "topic"},
 		{Prefix: "closed", Distribution: "unavailable"},
 	}}}
+	for _, change := range changes {
+		change(&s.options)
+	}
 	s.mesh = bubble.NewMesh(t, s.options, "A")
 	s.mesh.Settle()
 	return s

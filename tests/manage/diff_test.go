@@ -119,7 +119,7 @@ func TestReload_Trace(t *testing.T) {
 	b.Signal(syscall.SIGHUP)
 	b.WaitLog("configuration reloaded: log PROTOCOL: enable", 1)
 	a.must("operation=READ, name=self", nil)
-	b.WaitLog("[C1]:FRAME:", 1)
+	b.WaitLog("]:FRAME:", 1)
 }
 
 // The file that a router runs changes nothing, whatever stands in it. Rules change in their place.

@@ -54,7 +54,7 @@ func Manage() *cli.Command {
 			"   sluice manage delete --type listener --name extra\n" +
 			"   sluice manage create --type address prefix=orders distribution=balanced\n" +
 			"   sluice manage update --type log --identity log/SERVER enable=debug+\n" +
-			"   sluice manage close 7 --router B\n" +
+			"   sluice manage close 481930223 --router B\n" +
 			"   sluice manage create --stdin < addresses.json             # a JSON object, or a list of them\n" +
 			"   sluice manage query --type connector --router B           # ask router B",
 		Flags: append(append([]cli.Flag{

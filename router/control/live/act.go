@@ -42,7 +42,7 @@ func (st *State) CloseConnection(id uint64) error {
 	if c == nil {
 		st.mu.Lock()
 		defer st.mu.Unlock()
-		if id == 0 || id > st.lastID {
+		if id <= st.NumberBase || id > st.lastID {
 			return fmt.Errorf("there is no connection %d", id)
 		}
 		return nil

@@ -89,10 +89,10 @@ type seen struct {
 	changed  time.Time
 }
 
-func newSeen() seen {
+func newSeen(numberBase uint64) seen {
 	return seen{
 		links: make(map[transport.Link]*knownLink), byNumber: make(map[uint64]*knownLink), suspects: make(map[*knownLink]*problems.Suspect),
-		failed: make(map[transport.Link]failedReceiver),
+		failed: make(map[transport.Link]failedReceiver), lastID: numberBase,
 	}
 }
 

@@ -47,6 +47,8 @@ type Options struct {
 	Vhosts []config.Vhost
 	// Issuer has clients log in with its tokens; nil for none.
 	Issuer *oauthtest.Issuer
+	// RandomNumbers has connections and links numbered as in production, instead of from 1.
+	RandomNumbers bool
 	// MemoryLimit is that of the router; 0 for none.
 	MemoryLimit int64
 	// ShutdownDelay is how long the router goes on after Stop.
@@ -150,7 +152,7 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 	}
 	levels := o.LogLevels
 	logs := logging.New(logging.Options{Stderr: io.Discard, Stdout: io.Discard, Levels: &levels})
-	made, err := router.New(router.Options{Config: c, Logs: logs, Sockets: &host{m.network, id}, Embedded: true})
+	made, err := router.New(router.Options{Config: c, Logs: logs, Sockets: &host{m.network, id}, Embedded: true, NumberFromOne: !o.RandomNumbers})
 	if err != nil {
 		m.T.Fatal(err)
 	}

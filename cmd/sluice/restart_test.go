@@ -1,0 +1,129 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sluice/cmd/internal/command/commandtest"
+	"sluice/tests/harness/bubble"
+)
+
+// inMesh runs f in fake time, with the interior routers A and B, the edge router E, and work queues.
+func inMesh(t *testing.T, randomNumbers bool, f func(*shellSession)) {
+	commandtest.StartSignalHandling()
+	synctest.Test(t, func(t *testing.T) {
+		s := newShellSession(t, func(o *bubble.Options) {
+			o.RandomNumbers = randomNumbers
+			o.Addresses = transcriptQueues
+			o.Limits.IdleTimeout = 16 * time.Second
+		})
+		s.do("mesh")
+		f(s)
+	})
+}
+
+// identityOf returns the identity of the row of "sluice stat" whose attribute has a value.
+func (s *shellSession) identityOf(view, attribute, value string) string {
+	s.t.Helper()
+	output := s.do("sluice stat " + view + " -o json")
+	for line := range strings.Lines(output) {
+		var row map[string]any
+		if json.Unmarshal([]byte(line), &row) == nil && row[attribute] == value {
+			return fmt.Sprint(row["identity"])
+		}
+	}
+	s.t.Fatalf("no row has the %s %s:\n%s", attribute, value, output)
+	return ""
+}
+
+func TestNumbersFromBeforeARestartNameNoOtherClient(t *testing.T) {
+	for router, where := range map[string]string{"B": "--router B", "E": "--edge E"} {
+		inMesh(t, true, func(s *shellSession) {
+			s.do("receiver " + router + " till-217 orders")
+			connection := s.identityOf("connections "+where, "container", "till-217")
+			link := s.identityOf("links "+where, "owningAddr", "M0orders")
+			s.do("stop " + router)
+			s.mesh.Router(router).Restart()
+			s.mesh.Settle()
+			for i := range 30 {
+				s.do(fmt.Sprintf("receiver %s till-%d orders", router, i))
+			}
+
+			for command, want := range map[string]string{
+				"close " + connection: "exit 1: the router has no connection " + connection + "; it has closed",
+				"update --type connection --identity " + connection + " adminStatus=deleted": "there is no connection " + connection,
+				"update --type router.link --identity " + link + " adminStatus=disabled":     "404",
+			} {
+				if got := s.do("sluice manage " + command + " " + where); !strings.Contains(got, want) {
+					t.Errorf("%s %s: got %q, want %q", command, where, got, want)
+				}
+			}
+			current := s.identityOf("connections "+where, "container", "till-7")
+			if got := s.do("sluice manage close " + current + " " + where); got != "closed the connection of till-7\n" {
+				t.Errorf("closing a current connection %s: %q", where, got)
+			}
+		})
+	}
+}
+
+// staysIncomplete fails if "sluice stat queues" does not name a router as missing at any time within a period.
+func (s *shellSession) staysIncomplete(router string, period time.Duration) {
+	s.t.Helper()
+	for begun := time.Now(); time.Since(begun) < period; s.do("sleep 200ms") {
+		got := s.do("sluice stat queues -o json --timeout 100ms")
+		if strings.Contains(got, `"complete":true`) || !strings.Contains(got, "router "+router+" ") {
+			s.t.Fatalf("after %v:\n%s", time.Since(begun), got)
+		}
+	}
+}
+
+func TestQueuesAreIncompleteWhileAFrozenEdgeRouterTimesOut(t *testing.T) {
+	inMesh(t, false, func(s *shellSession) {
+		s.do("sluice send tasks job --url amqp://e")
+		s.do("freeze E")
+		s.staysIncomplete("E", 40*time.Second)
+		if got := s.do("sluice stat problems"); !strings.Contains(got, "Router E is lost") {
+			t.Errorf("the edge router has not timed out:\n%s", got)
+		}
+	})
+}
+
+func TestQueuesAreIncompleteAfterACrashThatFollowsARestart(t *testing.T) {
+	for _, uptime := range []time.Duration{0, 100 * time.Millisecond, 500 * time.Millisecond, 1500 * time.Millisecond} {
+		inMesh(t, false, func(s *shellSession) {
+			s.do("stop B")
+			s.mesh.Router("B").Restart()
+			time.Sleep(uptime)
+			s.do("sluice send tasks job --url amqp://b")
+			s.do("cut B")
+			s.staysIncomplete("B", 8*time.Second)
+		})
+	}
+}
+
+func TestQueuesAreIncompleteWhileARouterIsBehindAStoppedOne(t *testing.T) {
+	inMesh(t, false, func(s *shellSession) {
+		s.mesh.Add(s.options, "C")
+		s.mesh.Join("B", "C", 1)
+		s.mesh.Settle()
+		s.do("sluice send tasks job --url amqp://c")
+		s.do("stop B")
+		s.mesh.Router("B").Ended()
+		s.staysIncomplete("C", 8*time.Second)
+	})
+}
+
+func TestQueuesAreCompleteAfterCleanStops(t *testing.T) {
+	inMesh(t, false, func(s *shellSession) {
+		s.do("stop B")
+		s.do("stop E")
+		s.do("sleep 15s")
+		if got := s.do("sluice stat queues -o json"); !strings.Contains(got, `"complete":true`) || strings.Contains(got, "exit") {
+			t.Error(got)
+		}
+	})
+}

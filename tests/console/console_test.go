@@ -71,7 +71,7 @@ func TestStuckReceiver(t *testing.T) {
 	b.Click("Overview")
 	b.Click("Close the connection")
 	b.Click("Close it")
-	b.WaitFor("The connection is closed.", "No problems found")
+	b.WaitFor("The connection of billing-worker-3 is closed.", "No problems found")
 }
 
 // A router that was killed is shown as lost, on the map, too, until somebody takes it off the list.
@@ -168,7 +168,7 @@ func TestNamesAreText(t *testing.T) {
 	message, err := (&messaging.Message{Body: name}).Append(nil)
 	rig.Must(t, err)
 	rig.Must(t, rig.Sender(t, rig.Session(t, r.Addr()), name, raw.SenderOptions{}).Send(message, true))
-	if find := "document.querySelector('.messages code')?.textContent ?? ''"; !harness.Eventually(browser.Patience, func() bool { return browser.Evaluate[string](b, find) == name }) {
+	if find := "document.querySelector('.held pre')?.textContent ?? ''"; !harness.Eventually(browser.Patience, func() bool { return browser.Evaluate[string](b, find) == name }) {
 		t.Errorf("the message is not shown:\n%s", b.Text())
 	}
 }
@@ -181,7 +181,8 @@ func TestTestMessages(t *testing.T) {
 	b.Click("Send")
 	b.WaitFor("The message waits: no receiver is ready for it.")
 	b.Click("Receive here")
-	b.WaitFor("A receiver has accepted the message", "hello", "This page is a receiver now.")
+	b.Click("Accept and remove it")
+	b.WaitFor("The message was accepted", "hello removed", "This page is a receiver now.")
 	b.Picture("test-message")
 }
 

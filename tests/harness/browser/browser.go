@@ -11,8 +11,10 @@ import (
 	"testing"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/cdproto/security"
+	"github.com/chromedp/cdproto/target"
 	"github.com/chromedp/chromedp"
 
 	"sluice/tests/harness"
@@ -169,6 +171,18 @@ func (b *Page) Prefers(scheme string) {
 func (b *Page) IgnoreCertificateErrors() {
 	b.t.Helper()
 	_, err := chromedp.Call(b.ctx, security.SetIgnoreCertificateErrors, security.SetIgnoreCertificateErrorsParams{Ignore: true})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// CloseTab closes the page as a user would, while the browser keeps running.
+func (b *Page) CloseTab() {
+	b.t.Helper()
+	_, err := chromedp.Call(b.ctx, target.CreateTarget, target.CreateTargetParams{URL: "about:blank"})
+	if err == nil {
+		_, err = chromedp.Call(b.ctx, page.Close, struct{}{})
+	}
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -151,7 +151,7 @@ export class Reader {
 // --- transport (part 2) ---------------------------------------------------------------------
 
 const OPEN = 0x10, BEGIN = 0x11, ATTACH = 0x12, FLOW = 0x13, TRANSFER = 0x14, DISPOSITION = 0x15, DETACH = 0x16, END = 0x17, CLOSE = 0x18;
-const SOURCE = 0x28, TARGET = 0x29, ACCEPTED = 0x24;
+const SOURCE = 0x28, TARGET = 0x29, ACCEPTED = 0x24, RELEASED = 0x26;
 const SASL_MECHANISMS = 0x40, SASL_INIT = 0x41, SASL_CHALLENGE = 0x42, SASL_RESPONSE = 0x43, SASL_OUTCOME = 0x44;
 const OUTCOMES = { 0x24: "accepted", 0x25: "rejected", 0x26: "released", 0x27: "modified" };
 const SENDER = false, RECEIVER = true;
@@ -301,6 +301,7 @@ export class Connection {
       case DISPOSITION: {
         const [role, first, last, settled, state] = f;
         if (role === RECEIVER) this.settle(first, last ?? first, settled === true, state);
+        else if (settled) this.links.forEach((link) => link?.settled(first, last ?? first));
         return;
       }
       case DETACH: {
@@ -363,15 +364,25 @@ export class Connection {
     link.handle = free < 0 ? this.links.length : free;
     link.name = crypto.getRandomValues(new Uint32Array(3)).join("-");
     this.links[link.handle] = link;
-    const source = composite(SOURCE, [link.role === RECEIVER ? link.address : null, null, null, null, link.dynamic ?? null]);
+    const source = composite(SOURCE, [link.role === RECEIVER ? link.address : null, null, null, null, link.dynamic ?? null, null, null, null, link.defaultOutcome, null, link.capability]);
     const target = composite(TARGET, [link.role === SENDER ? link.address : null]);
-    this.frame(0, composite(ATTACH, [link.name, uint(link.handle), link.role, null, null, source, target, null, null, link.role === SENDER ? uint(0) : null, null, null, null, link.properties]));
+    this.frame(0, composite(ATTACH, [link.name, uint(link.handle), link.role, link.settleMode, null, source, target, null, null, link.role === SENDER ? uint(0) : null, null, null, null, link.properties]));
     return link.whenAttached;
   }
 
   /** Attaches a link that messages arrive on. Without an address, the router makes one up: it is link.address then. */
   receive(address, credit, onmessage, properties) {
     return this.attach(Object.assign(new ReceivingLink(this, address, credit, onmessage), { properties }));
+  }
+
+  /**
+   * Attaches an InspectingLink.
+   * @param {string} address
+   * @param {boolean} atBroker The address has a link route.
+   * @returns {Promise<InspectingLink>}
+   */
+  inspect(address, atBroker) {
+    return this.attach(new InspectingLink(this, address, atBroker));
   }
 
   /** Attaches a link to send on. */
@@ -385,6 +396,7 @@ class Link {
     Object.assign(this, { connection, role, address, credit: 0, count: 0 });
     this.whenAttached = new Promise((resolve, reject) => { this.resolve = resolve; this.reject = reject; });
     this.whenAttached.catch(() => {});
+    /** @type {(why: Error) => void} */
     this.onclose = () => {};
   }
   attached(f) {
@@ -398,6 +410,7 @@ class Link {
   begin() {}
   pump() {}
   flow() {}
+  settled() {}
   end(why) { this.over = why; this.reject(why); this.onclose(why); }
   close() {
     if (this.closing || this.connection.over) return;
@@ -418,25 +431,79 @@ class ReceivingLink extends Link {
     if (f.aborted) { this.parts = []; return this.used(); }
     this.parts.push(payload.slice());
     if (f.more) return;
-    const { id, settled } = this.delivery;
     const message = new Uint8Array(this.parts.reduce((n, p) => n + p.length, 0));
     this.parts.reduce((at, p) => { message.set(p, at); return at + p.length; }, 0);
     this.parts = [];
-    if (!settled) this.connection.frame(0, composite(DISPOSITION, [RECEIVER, uint(id), null, true, described(ACCEPTED, [])]));
-    this.used();
     let decoded;
     try {
       decoded = decodeMessage(message);
     } catch (err) {
       decoded = { properties: {}, application: {}, body: `(this page cannot show the message: ${err.message})` };
     }
-    this.onmessage(decoded);
+    this.arrived(decoded, this.delivery);
   }
+  arrived(message, { id, settled }) {
+    if (!settled) this.dispose(id, ACCEPTED);
+    this.used();
+    this.onmessage(message);
+  }
+  dispose(id, outcome) { this.connection.frame(0, composite(DISPOSITION, [RECEIVER, uint(id), null, true, described(outcome, [])])); }
   used() {
     this.count++;
     if (--this.credit > this.most / 2 || this.closing) return;
     this.credit = this.most;
     this.connection.flow(this);
+  }
+}
+
+/**
+ * Receives one message for each call of next, and settles it only in accept. Closing the link puts the message back.
+ *
+ * A router would count the outcome released as a failed attempt at a work queue, and pass it on to the sender elsewhere. So the
+ * link leaves without an outcome, like a polling consumer of a queue, for which routers keep even pre-settled messages.
+ */
+export class InspectingLink extends ReceivingLink {
+  constructor(connection, address, atBroker) {
+    super(connection, address, 1, null);
+    this.atBroker = atBroker;
+    this.settleMode = ubyte(0); // unsettled
+    this.defaultOutcome = described(RELEASED, []);
+    this.capability = atBroker ? null : symbol("queue");
+    this.properties = new Map([[symbol("sluice.inspects"), true]]);
+    /** @type {number | null} The delivery-id of the unsettled message. */
+    this.held = null;
+    /** @type {(message: {body: unknown}, settled: boolean) => void} */
+    this.onmessage = () => {};
+    /** Called when the sender has taken the unsettled message back. */
+    this.onrevoke = () => {};
+  }
+  begin() {}
+  next() { this.credit = 1; this.connection.flow(this); }
+  used() { // after an aborted message
+    this.count++;
+    if (!this.closing) this.next();
+  }
+  arrived(message, { id, settled }) {
+    this.count++;
+    this.credit = 0;
+    if (this.closing) return;
+    this.held = settled ? null : id;
+    this.onmessage(message, settled);
+  }
+  settled(first, last) {
+    if (this.held == null || this.held < first || this.held > last) return;
+    this.held = null;
+    this.onrevoke();
+  }
+  accept() {
+    this.dispose(this.held, ACCEPTED);
+    this.held = null;
+  }
+  close() {
+    if (this.over) return;
+    if (this.atBroker && this.held != null) this.dispose(this.held, RELEASED);
+    this.held = null;
+    super.close();
   }
 }
 

@@ -4,7 +4,9 @@ import { LoginNeeded } from "./amqp.js";
 import { breath, h, show, visible } from "./dom.js";
 import { Management } from "./management.js";
 import { showMenu, tabs } from "./menu.js";
+import { fullName } from "./peers.js";
 import { findProblems, foldProblems } from "./problems.js";
+import { oneOf } from "./selection.js";
 import { Traffic } from "./traffic.js";
 import problems from "./views/overview.js";
 import addresses from "./views/addresses.js";
@@ -60,14 +62,37 @@ const page = {
     }
     page.refresh();
   },
-  /** Asks whether the connection of a client is to be closed, closes it, and says that it is done. */
-  close(router, identity, client, done) {
+  /** Asks whether a client's connection is to be closed, and closes it if it still exists. */
+  close(seen) {
+    const client = fullName(seen);
     return page.act(`Close the connection of ${client}? Messages that it has received but not accepted go back to their senders, or to other receivers if the address has redeliver: yes.`, "Close it", async () => {
-      await page.management.change(router, "UPDATE", "connection", identity, { adminStatus: "deleted" });
-      return done;
+      // Qpid Dispatch and older releases use the same numbers again after a restart.
+      const now = await findConnection(seen.router, seen.identity);
+      if (!now || now.host !== seen.host || now.container !== seen.container) return CLOSED;
+      await page.management.change(seen.router, "UPDATE", "connection", seen.identity, { adminStatus: "deleted" });
+      return `The connection of ${client} is closed.`;
     });
   },
+  /** Like close, for a connection of which only the number is known. */
+  async closeByNumber(router, identity) {
+    try {
+      const found = await findConnection(router, identity);
+      if (found) await page.close(found);
+      else say(CLOSED);
+    } catch (err) {
+      say(err.message, true);
+    }
+  },
 };
+
+const CLOSED = "This connection has closed.";
+
+async function findConnection(router, identity) {
+  if (!page.management) throw new Error("Nothing was closed, because this page is not connected.");
+  const rows = await page.management.query(router, "connection", [], { where: [oneOf("identity", [identity])] });
+  const found = rows.find((c) => c.identity === identity);
+  return found && { ...found, router };
+}
 
 function say(text, wrong = false) {
   state.className = wrong ? "wrong" : "";
@@ -77,7 +102,7 @@ function say(text, wrong = false) {
 function confirmed(question, button) {
   const ask = document.getElementById("ask");
   show(ask, h("form", { method: "dialog" }, h("p", {}, question),
-    h("button", { value: "yes", class: "main" }, button), h("button", { value: "" }, "Cancel")));
+    h("button", { value: "yes", class: "main" }, button), h("button", { value: "", autofocus: true }, "Cancel")));
   ask.returnValue = "";
   ask.showModal();
   return new Promise((resolve) => { ask.onclose = () => resolve(ask.returnValue === "yes"); });
@@ -219,6 +244,11 @@ async function start() {
 }
 
 window.addEventListener("hashchange", () => page.management && navigate());
+// A router counts a connection that just breaks as a crash of its receivers.
+window.addEventListener("pagehide", () => {
+  page.view?.leave?.(page);
+  page.management?.connection.close();
+});
 document.addEventListener("visibilitychange", () => page.refresh());
 window.addEventListener("resize", () => {
   if (page.management) page.draw();

@@ -15,7 +15,8 @@
  * @property {string} argument What follows the view's name in the URL.
  * @property {Promise<unknown>} polled Resolves when problems and traffic are up to date.
  * @property {() => void} draw
- * @property {(router: Router, identity: string, client: string, done: string) => Promise<void>} close
+ * @property {(connection: Entity) => Promise<void>} close
+ * @property {(router: Router, identity: string) => Promise<void>} closeByNumber
  */
 
 /**

@@ -11,9 +11,9 @@ import { BY_STATE, unusedAddress } from "../traffic.js";
 import { Rates, duration, many, number, rate } from "../words.js";
 import { linkColumns } from "./links.js";
 import { problemList } from "./problems.js";
+import { Receiver } from "./receive.js";
 import { subscriptionColumns, subscriptionsOf } from "./subscriptions.js";
 
-const KEPT = 20; // messages that are shown
 const SHOWN = 10; // clients of each kind, until more are asked for
 const MAX_PATTERNS = 100; // whose receivers are listed
 
@@ -67,7 +67,7 @@ export default {
     }
     if (test.address !== name) {
       stop();
-      test = { address: name, text: "hello", got: [] };
+      test = { address: name, text: "hello", receiver: new Receiver(name) };
     }
     const known = addresses.get(name) ?? unusedAddress(name);
     const topic = known.distribution ? known.distribution === "topic" : subscriptions.rows.length > 0;
@@ -90,7 +90,7 @@ export default {
       links.some((l) => l.broker) && [clients("To brokers", toBrokers, side(false, true), "No links."), clients("From brokers", fromBrokers, side(true, true), "No links.")],
       topic && subscriptions.rows.length > 0 && [h("h2", {}, "Matching subscriptions"), subscriptionTable.render(subscriptions.rows, page, subscriptions.omitted)],
       topic && missingNote(subscriptions.missing),
-      testBox(page, topic || a.distribution === "multicast"),
+      testBox(page, a),
     ];
   },
 
@@ -176,17 +176,14 @@ function routing(a) {
   return a.dynamic ? "reply" : a.distribution;
 }
 
-function testBox(page, copies) {
+function testBox(page, a) {
   return h("section", { class: "test" }, h("h2", {}, "Try it"),
     h("form", { onsubmit: (e) => { e.preventDefault(); send(page); } },
       h("label", {}, "Message", h("input", { name: "text", value: test.text, autocomplete: "off", oninput: (e) => { test.text = e.target.value; } })),
       h("button", { class: "main" }, "Send"),
       h("span", { role: "status" }, test.sent),
       test.link?.waiting > 0 && h("button", { type: "button", onclick: () => { test.link.cancel(); page.draw(); } }, "Give up")),
-    h("p", {}, h("button", { onclick: () => (test.listening ? stop() : listen(page), page.draw()) }, test.listening ? "Stop receiving" : "Receive here"), " ",
-      h("span", { class: "quiet" }, test.listening ? "This page is a receiver now." : copies
-        ? "This page then gets a copy of each message. Other receivers still get theirs." : "This page then competes with other receivers, which do not get the messages that it takes.")),
-    test.got.length > 0 && h("ol", { class: "messages" }, test.got.map((m) => h("li", { key: m.at }, h("time", {}, new Date(m.when).toLocaleTimeString("en-GB")), " ", h("code", {}, m.text)))));
+    test.receiver.render(page, a));
 }
 
 async function send(page) {
@@ -199,7 +196,7 @@ async function send(page) {
     const { outcome, reason } = await t.link.send(encodeMessage({ properties: { to: t.address }, body: t.text }));
     const took = `${Math.max(1, Math.round(performance.now() - begun))} ms`;
     tell({
-      accepted: `A receiver has accepted the message, after ${took}.`, rejected: `A receiver has rejected the message${reason && `: ${reason}`}.`,
+      accepted: `The message was accepted after ${took}.`, rejected: `A receiver has rejected the message${reason && `: ${reason}`}.`,
       released: "The message came back: no receiver could take it.", modified: "The message came back: its receiver has failed.",
     }[outcome]);
   } catch (err) {
@@ -209,27 +206,8 @@ async function send(page) {
   }
 }
 
-async function listen(page) {
-  const t = test;
-  t.listening = true;
-  try {
-    t.in = await page.management.connection.receive(t.address, KEPT, ({ body }) => {
-      t.count = (t.count ?? 0) + 1;
-      t.got.unshift({ at: t.count, when: Date.now(), text: (typeof body === "string" ? body : JSON.stringify(body)).slice(0, 1000) });
-      t.got.length = Math.min(t.got.length, KEPT);
-      t.soon ??= requestAnimationFrame(() => { t.soon = null; page.draw(); });
-    });
-    if (!t.listening) t.in.close();
-  } catch (err) {
-    t.listening = false;
-    t.sent = `This page cannot receive: ${err.message}.`;
-    page.draw();
-  }
-}
-
 function stop() {
-  test.listening = false;
-  test.in?.close();
+  test.receiver?.leave();
   test.link?.close();
-  test.in = test.link = null;
+  test.link = null;
 }

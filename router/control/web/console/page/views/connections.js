@@ -35,7 +35,7 @@ export function connectionRows(connections, page) {
   const speed = (c, name) => (c[name] == null ? null : page.traffic.history.rate(`connection/${c.key}`, name));
   return connections.map((c) => ({
     ...c, in: speed(c, "bytesIn"), out: speed(c, "bytesOut"), class: c.blocked ? "row-mild" : null,
-    close: () => page.close(c.router, c.identity, fullName(c), `The connection of ${fullName(c)} is closed.`),
+    close: () => page.close(c),
   }));
 }
 

@@ -36,31 +36,41 @@ export default {
    * @param {Entity} page
    */
   render(_, page) {
-    const t = tap, routers = [...t.routers.values()];
-    const tapped = routers.filter((r) => r.state === "tapped");
+    const t = tap;
     return [
       h("h1", {}, "Tap"),
       h("p", { class: "quiet" }, "Watch the messages of an address anywhere in the mesh, without taking them. ", linkTo("guide", "commands", "Learn more")),
-      h("form", { class: "tap-form", onsubmit: (/** @type {Event} */ e) => { e.preventDefault(); if (t.running) stop(); else start(page); page.draw(); } },
+      h("form", { class: "tap-form", onsubmit: (/** @type {Event} */ e) => { e.preventDefault(); if (t.running) stopTap(); else startTap(page, tap.typed.trim(), page.argument); page.draw(); } },
         h("input", {
           name: "address", value: t.typed, required: true, disabled: Boolean(t.running), placeholder: "orders or sensors/#", "aria-label": "Address or pattern",
           autocomplete: "off", autocapitalize: "none", oninput: (/** @type {Entity} */ e) => { tap.typed = e.target.value; },
         }),
         h("button", { class: "main" }, t.running ? "Stop" : "Start")),
-      h("div", { class: "tap-status" },
-        t.error && h("p", { class: "wrong", role: "alert" }, t.error),
-        tapped.length > 0 && h("p", { class: "quiet" },
-          `${t.running ? "Tapping" : "Tapped"} ${t.address} at ${tapped.length > 8 ? many(tapped.length, "router") : tapped.map((r) => r.router).sort().join(", ")}. `,
-          `${number(t.shown)} shown, ${number(t.skipped)} skipped.`),
-        routers.filter((r) => r.state !== "tapped").map((r) => h("p", { class: "mild" }, `Router ${r.router} is not tapped, and routers behind it may be missing: ${r.reason}.`)),
-        routers.some((r) => r.link_routes) && h("p", { class: "mild" }, "A link route may apply here, and link-routed messages are not shown."),
-        t.running && !t.messages.length && h("p", { class: "card empty" }, "Waiting for messages…")),
-      h("ol", { class: "tap" }, t.messages.map(item)),
+      tapResults(),
     ];
   },
 
-  leave: () => stop(),
+  leave: () => stopTap(),
 };
+
+/** Shows the state and the messages of the tap. */
+export function tapResults() {
+  const t = tap, routers = [...t.routers.values()];
+  const tapped = routers.filter((r) => r.state === "tapped");
+  return [
+    h("div", { class: "tap-status" },
+      t.error && h("p", { class: "wrong", role: "alert" }, t.error),
+      tapped.length > 0 && h("p", { class: "quiet" },
+        `${t.running ? "Tapping" : "Tapped"} ${t.address} at ${tapped.length > 8 ? many(tapped.length, "router") : tapped.map((r) => r.router).sort().join(", ")}. `,
+        `${number(t.shown)} shown, ${number(t.skipped)} skipped.`),
+      routers.filter((r) => r.state !== "tapped").map((r) => h("p", { class: "mild" }, `Router ${r.router} is not tapped, and routers behind it may be missing: ${r.reason}.`)),
+      routers.some((r) => r.link_routes) && h("p", { class: "mild" }, "A link route may apply here, and link-routed messages are not shown."),
+      t.running && !t.messages.length && h("p", { class: "card empty" }, "Waiting for messages…")),
+    h("ol", { class: "tap" }, t.messages.map(item)),
+  ];
+}
+
+export const isTapping = () => Boolean(tap.running);
 
 /** @param {Entity} p */
 const party = (p) => (p.container || p.link ? `${fullName({ host: "", ...p, role: "normal" })} at ${p.router}` : `a client behind ${p.router}`);
@@ -108,10 +118,14 @@ function decode(excerpt = "") {
   return m;
 }
 
-/** @param {Entity} page */
-async function start(page) {
+/**
+ * @param {Entity} page
+ * @param {string} address
+ * @param {string} [argument] that of the Tap page, if the tap belongs to it
+ */
+export async function startTap(page, address, argument) {
   /** @type {Entity} */
-  const t = { ...idle(tap.typed.trim()), argument: tap.argument, running: true };
+  const t = { ...idle(address), argument, running: true };
   tap = t;
   const draw = () => { t.soon ??= setTimeout(() => { t.soon = null; page.draw(); }, 200); };
   const ended = (/** @type {Error} */ err) => {
@@ -137,7 +151,7 @@ async function start(page) {
   }
 }
 
-function stop() {
+export function stopTap() {
   if (tap.running) tap.link?.close();
   tap.running = false;
 }

@@ -60,6 +60,57 @@ func TestBacklog_SlowReaderDoesNotDelayTheHandover(t *testing.T) {
 	})
 }
 
+// Each backlog is just within the capacity of the line, the worker and the reader together.
+func TestBacklog_UsesAllCapacity(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		line, queue string
+		bandwidth   int64
+		rtt         time.Duration
+		bytes       int
+		attach      func(r *run)
+	}{
+		"long line": {"A-B", queued, 1e6, 300 * ms, 1000, func(r *run) { r.worker(r.near, queued, 1, time.Hour) }},
+		"reader beside a slow uplink": {"E-A", queued, 4e6, 150 * ms, 8000, func(r *run) {
+			r.worker(r.near, dead, 100, 5*ms)
+			r.worker(r.far, queued, 10, time.Second)
+		}},
+		"single worker that is a little late": {"A-B", entries, 4.7e6, 20 * ms, 8000, func(r *run) { r.worker(r.near, entries, 10, 10*ms) }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			line := rollingLine(c.line)
+			line.path.bandwidth = c.bandwidth
+			line.rtt = c.rtt
+			line.size = size{bytes: c.bytes}
+			executeWithoutLedger(t, line, func(r *run) {
+				r.sendAndLeave(c.queue, c.queue, 900)
+				c.attach(r)
+				r.sleep(propagation)
+				r.timeShutdown(r.near.router)
+				r.wantAcceptedDone(c.queue, r.far.router)
+			})
+		})
+	}
+}
+
+// The worker is too slow for the backlog, but has the time to finish what it has prefetched before the recall.
+func TestBacklog_PrefetchedJobsDoNotRunTwice(t *testing.T) {
+	c := queueLine("A-B")
+	c.size = size{bytes: 1000}
+	executeWithoutLedger(t, c, func(r *run) {
+		r.sendAndLeave(queued, queued, 900)
+		r.worker(r.far, dead, 100, 0)
+		r.worker(r.far, queued, 10, 50*time.Millisecond)
+		r.sleep(propagation)
+		r.timeShutdown(r.near.router)
+		r.sleep(5 * time.Second)
+		r.wantAcceptedDone(queued, r.far.router)
+		if i := slices.IndexFunc(r.messages, func(m *message) bool { return acceptances(m) > 1 }); i >= 0 {
+			r.Errorf("%v was done twice", r.messages[i])
+		}
+	})
+}
+
 // B has two neighbours. A has the older connection, and a line that cannot carry the backlog in time.
 func TestBacklog_UnequalLines(t *testing.T) {
 	for name, lines := range map[string][2]*bubble.Link{
@@ -166,7 +217,7 @@ func TestBacklog_NeighbourKeepsMemoryForItsClients(t *testing.T) {
 			}
 			r.timeShutdown(r.near.router)
 			r.wantLogged(r.near.router, 0, "at shutdown")
-			memory := tight.router.Inside().Shared.Table.Memory()
+			memory := tight.router.Memory()
 			if available := memory.Available(); available < 256<<10 || available > 2<<20 {
 				r.Errorf("%d queues: the neighbour has %d bytes available", count, available)
 			}
@@ -189,6 +240,7 @@ func TestBacklog_WholeMeshStopsWithASlowReader(t *testing.T) {
 		{170, 10, 20 * time.Millisecond, false},
 		{600, 2000, 6 * time.Millisecond, true},
 		{900, 2000, 6 * time.Millisecond, false},
+		{250, 4000, 22 * time.Millisecond, false},
 	} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			ring := queueLine("A-B-C")

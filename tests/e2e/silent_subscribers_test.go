@@ -86,6 +86,10 @@ func TestSilentSubscribers_GoBeforeThePublisher(t *testing.T) {
 			n := silentFleet(t, 70, plainSource, 4<<10, 0, 0)
 			n.last.Connect("heavy")
 			heavy := n.last.Inside().All()[len(n.last.Inside().All())-1].Driver.Conn().Holder()
+			for i := range 10 { // more bytes wait for each of these, but their connections use little
+				n.last.Receiver(fmt.Sprint("worker", i), "jobs", 1)
+			}
+			publishAll(n.sender("jobs"), 200, 10_000)
 			publishAll(n.sender("t/x"), 40, 3000)
 			wait(3)
 			shortOfMemory(n.last)
@@ -107,5 +111,23 @@ func TestSilentSubscribers_GoBeforeThePublisher(t *testing.T) {
 			exhaust(n.last, 128<<20)
 			wantSurplus(t, n.last, "silent silent")
 		})
+	})
+}
+
+// A backlog waits for no worker in particular, so closing one of several would free nothing, and slow the queue further.
+func TestBusyWorkers_StayWhenMemoryRunsOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := silentFleet(t, 0, plainSource, 0, 0, 0)
+		for i := range 10 {
+			n.last.Receiver(fmt.Sprint("worker", i), "jobs", 1)
+		}
+		publishAll(n.sender("jobs"), 200, 10_000)
+		wait(3)
+		exhaust(n.last, 128<<20)
+		for _, c := range n.last.Inside().Surplus() {
+			if strings.HasPrefix(c.Handler.Container, "worker") {
+				t.Errorf("the router would close %s", c.Handler.Container)
+			}
+		}
 	})
 }

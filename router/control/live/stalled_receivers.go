@@ -121,14 +121,17 @@ func (st *State) stalledClient(senders []*Connection, least int64) (stalledRecei
 }
 
 // stalledCrowd returns stalled clients that together are more to blame than the culprit c, which may be nil, although each of
-// them is less so. Either their connections use more than the bytes of c, or the messages of c wait for them. Those for which
-// the most bytes wait come first. The result is empty if c is the cause after all.
+// them is less so. Either their connections use more than the bytes of c, or their copies of the messages of c wait for them.
+// The clients with the largest part in that come first. The result is empty if c is the cause after all.
 func (st *State) stalledCrowd(senders []*Connection, c *Connection, bytes int64) []*Connection {
-	all, used, _ := withoutRouters(st.stalledReceivers(senders))
-	if len(all) > 0 && all[0] == c {
+	stalled := st.stalledReceivers(senders)
+	if first, _ := rankClients(stalled); len(first) > 0 && first[0] == c {
 		return nil
 	}
-	if used > max(bytes, st.Memory().Limit()/much) {
+	for i, r := range stalled {
+		stalled[i].bytes = r.Driver.Conn().Holder().Held()
+	}
+	if all, used := rankClients(stalled); used > max(bytes, st.Memory().Limit()/much) {
 		return all
 	}
 	if c == nil || bytes <= little {
@@ -139,24 +142,28 @@ func (st *State) stalledCrowd(senders []*Connection, c *Connection, bytes int64)
 		return nil
 	}
 	to := st.addressOf(k.key())
-	if to == nil {
+	if to == nil || !copiesMessages(to) { // closing one of several competing receivers frees none of their backlog
 		return nil
 	}
-	if downstream, _, waiting := withoutRouters(st.stalledReceiversOf(to)); waiting >= bytes/minorPart {
+	if downstream, waiting := rankClients(st.stalledReceiversOf(to)); waiting >= bytes/minorPart {
 		return downstream
 	}
 	return nil
 }
 
-// withoutRouters leaves the routers out of a list. It also returns the bytes that the connections of the others use, and the bytes
-// that wait for them.
-func withoutRouters(list []stalledReceiver) (clients []*Connection, used, waiting int64) {
+// copiesMessages reports whether a message to the address may go to several receivers.
+func copiesMessages(a *forward.Address) bool {
+	return a.Distribution == forward.Multicast || a.Publishes() || a.Spreads()
+}
+
+// rankClients returns the clients in the list, ordered by decreasing bytes, and the sum of their bytes. It reorders the list.
+func rankClients(list []stalledReceiver) (clients []*Connection, total int64) {
+	slices.SortStableFunc(list, func(a, b stalledReceiver) int { return cmp.Compare(b.bytes, a.bytes) })
 	for _, r := range list {
 		if !r.Role.BetweenRouters() {
 			clients = append(clients, r.Connection)
-			used += r.Driver.Conn().Holder().Held()
-			waiting += r.bytes
+			total += r.bytes
 		}
 	}
-	return clients, used, waiting
+	return clients, total
 }

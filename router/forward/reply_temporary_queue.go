@@ -71,12 +71,38 @@ func (a lockedAddress) countPassedOver() (n int) {
 // acceptEarly accepts d, a reply that has just been queued for a future consumer, if the queue can afford to keep it.
 func (a lockedAddress) acceptEarly(d *links.Delivery, by *transport.Conn) {
 	switch {
-	case a.waits.count > maxReplies, a.waits.bytes > maxReplyBytes, a.memory().Short():
+	case a.memory().Short():
 	case a.burdensSender(d) && !d.From().Peer().Router: // a router's connection may be using its quota for other senders
 	case !d.Complete(), d.Largest() > maxEarlyReply:
 	case d.Shares() > 0, d.IsBranch(), d.Left() < d.Len(): // its outcome also depends on other destinations or messages
 	default:
-		d.KeepReply(by)
+		if !d.AcceptedEarly() {
+			a.displaceAbandoned(now(by))
+		}
+		if !a.hasTooManyReplies() {
+			d.KeepReply(by)
+		}
+	}
+}
+
+// hasTooManyReplies reports whether more replies wait than a temporary queue keeps.
+func (a lockedAddress) hasTooManyReplies() bool {
+	return a.waits.count > maxReplies || a.waits.bytes > maxReplyBytes
+}
+
+// displaceAbandoned drops old replies until the queue is within its limits. If consumers select their replies, nobody ever
+// collects the reply to a request that has timed out, and such replies would fill a long-lived queue for good.
+func (a lockedAddress) displaceAbandoned(now int64) {
+	if a.replies.filtersAdded == 0 || !a.hasTooManyReplies() {
+		return
+	}
+	displaced := func(d *links.Delivery) bool {
+		return a.hasTooManyReplies() && d.AcceptedEarly() && now-d.Arrived >= int64(absence.Long)
+	}
+	for q := range a.queues {
+		if a.unclaimed(q) {
+			a.dropIf(q, causeNoConsumer, displaced)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -197,5 +198,68 @@ func TestLateReply_ToATemporaryTopicIsDiscarded(t *testing.T) {
 		consumeTemporary(client, address, "temporary-topic")
 		wantReplies(client, "[]")
 		wantDrops(n, to, 0, 0)
+	})
+}
+
+// Requesters that time out leave their replies behind. These must not make a long-lived queue useless.
+func TestSelectedReply_DisplacesAbandonedOnes(t *testing.T) {
+	slow.UnderRace(t)
+	withTemporaryQueue(t, func(n *network, at *bubble.Router, client *Peer, service *topicSender, address string) {
+		sendAcceptedReplies(service, address, 69, 15_000) // 1 MiB
+		wantSelected(client, 1, address, "k < 0", "[]")
+		client.Write(Detach(1, true))
+		wait(70)
+		wantDrops(n, at, 0, 0)
+		sendAcceptedReplies(service, address, 2, 15_000)
+		wantSelected(client, 2, address, "k < 3 OR k > 68", "[2 69 70]")
+		wantDrops(n, at, 0, 2)
+	})
+}
+
+// Without selectors, the next consumer takes every reply, so none is abandoned.
+func TestEarlyReply_IsNotDisplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{})
+		client := jmsClient(r, "client")
+		address := createTemporary(client, "temporary-queue")
+		service := publishOn(r.Connect("service"), address)
+		sendAcceptedReplies(service, address, 69, 15_000)
+		wait(70)
+		sendReply(service, address, 15_000)
+		wait(7)
+		service.Until("", "disposition first=69 settled ~modified")
+		wantSelected(client, 1, address, "k = 0", "[0]")
+	})
+}
+
+// The filter backlog forwards a reply under the lock of the connection that has brought it, which may have ended.
+func TestSelectedReply_OutlastsItsService(t *testing.T) {
+	withTemporaryQueue(t, func(_ *network, _ *bubble.Router, client *Peer, service *topicSender, address string) {
+		sendAcceptedReplies(service, address, 3, 10)
+		service.Drop()
+		wait(70)
+		wantSelected(client, 1, address, "k = 1", "[1]")
+		wantSelected(client, 2, address, "k <> 1", "[0 2]")
+	})
+}
+
+// A reply that is still arriving passes the filter of each new consumer.
+func TestSelectedReply_StillArriving(t *testing.T) {
+	withTemporaryQueue(t, func(_ *network, _ *bubble.Router, client *Peer, service *topicSender, address string) {
+		wantSelected(client, 1, address, "k = 9", "[]")
+		f := Transfer(0, 0)
+		for part := range slices.Chunk(orPanic(numberedReply(address, 0, 300_000).Append(nil)), 16_000) {
+			service.Write(With(More(f), part))
+			f = Next(0)
+		}
+		wait(1)
+		wantSelected(client, 2, address, "k = 8", "[]")
+		client.Write(selecting(3, address, "k = 0"), Flow(3, 0, 1))
+		wait(1)
+		service.Write(f)
+		wait(1)
+		client.Message("the reply")
+		client.Write(Accept(0))
+		service.Until("", "disposition first=0 settled state=accepted")
 	})
 }

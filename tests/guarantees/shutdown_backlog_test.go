@@ -111,6 +111,18 @@ func TestBacklog_PrefetchedJobsDoNotRunTwice(t *testing.T) {
 	})
 }
 
+// stopsBetween makes B of the line A-B-C the near end, and gives it these lines to A and C. A gets the older connection.
+func (r *run) stopsBetween(toA, toC *bubble.Link) {
+	mesh := r.near.router.Mesh()
+	mesh.SetLinkBetween("B", "A", toA)
+	mesh.SetLinkBetween("B", "C", toC)
+	for _, cable := range r.line {
+		r.unlocked(cable.Reset)
+		r.sleep(5 * time.Second)
+	}
+	r.near = site{router: r.routers[1]}
+}
+
 // B has two neighbours. A has the older connection, and a line that cannot carry the backlog in time.
 func TestBacklog_UnequalLines(t *testing.T) {
 	for name, lines := range map[string][2]*bubble.Link{
@@ -120,18 +132,12 @@ func TestBacklog_UnequalLines(t *testing.T) {
 		"both are needed":  {{RTT: 20 * time.Millisecond, Bandwidth: 3e6}, {RTT: 20 * time.Millisecond, Bandwidth: 3e6}},
 		"both are distant": {{RTT: 300 * time.Millisecond, Bandwidth: 20e6}, {RTT: 300 * time.Millisecond, Bandwidth: 20e6}},
 	} {
-		for _, kind := range []string{"no worker", "slow worker", "ordered", "many queues"} {
+		for _, kind := range []string{"no worker", "slow worker", "ordered", "many queues", "small first job"} {
 			t.Run(name+"/"+kind, func(t *testing.T) {
 				c := rollingLine("A-B-C")
 				c.size = size{bytes: 4000}
 				executeWithoutLedger(t, c, func(r *run) {
-					mesh := r.near.router.Mesh()
-					for i, id := range []string{"A", "C"} {
-						mesh.SetLinkBetween("B", id, lines[i])
-						r.unlocked(r.line[i].Reset)
-						r.sleep(5 * time.Second)
-					}
-					r.near = site{router: r.routers[1]}
+					r.stopsBetween(lines[0], lines[1])
 					queues := []string{queued}
 					switch kind {
 					case "slow worker":
@@ -140,6 +146,12 @@ func TestBacklog_UnequalLines(t *testing.T) {
 						queues = []string{entries}
 					case "many queues":
 						queues = numberedQueues(20)
+					case "small first job":
+						first := r.readySender(r.near, queued)
+						first.size = 20
+						first.autoClose = true
+						first.send(1)
+						r.sleep(100 * time.Millisecond)
 					}
 					for _, queue := range queues {
 						r.sendAndLeave(queue, queue, 1000/len(queues))
@@ -179,6 +191,118 @@ func TestBacklog_StaysWithTheNearestNeighbour(t *testing.T) {
 		w := r.worker(r.far, entries, 100, 0)
 		r.awaitReceived(timeout, 500, w)
 		r.checkOrder(w)
+	})
+}
+
+// A takes the first part of the excess, and then has no memory. The rest must turn to C early, because its line is narrow.
+func TestBacklog_NeighbourRefusesLater(t *testing.T) {
+	c := changedLine("A-B-C", "A", func(c *config.Config) { c.Router.MemoryLimit = 256 << 20 })
+	c.size = size{bytes: 2000}
+	executeWithoutLedger(t, c, func(r *run) {
+		a := r.near.router
+		r.stopsBetween(&bubble.Link{RTT: 40 * time.Millisecond}, &bubble.Link{RTT: 60 * time.Millisecond, Bandwidth: 4e6})
+		r.worker(r.near, queued, 1, 200*time.Millisecond)
+		r.sendAndLeave(queued, queued, 1000)
+		r.unlocked(r.near.router.Stop)
+		r.await(timeout, "the first offer", func() bool { return a.Address(queued) != nil && a.Address(queued).Measure().Waiting > 50 })
+		release := takeMemory(a)
+		r.unlocked(r.near.router.Ended)
+		release()
+		r.wantAcceptedDone(queued, a, r.far.router)
+	})
+}
+
+// The lines pause for half a second when the handover begins. That says nothing about their capacity.
+func TestBacklog_ShortStall(t *testing.T) {
+	stallAtFirstOffer := func(r *run, queue string, lines ...*bubble.Link) {
+		a := r.near.router.Address(queue)
+		backlog := a.Measure().Waiting
+		r.unlocked(r.near.router.Stop)
+		for a.Measure().Waiting == backlog {
+			r.sleep(time.Millisecond)
+		}
+		for _, line := range lines {
+			line.Stall(500 * time.Millisecond)
+		}
+		r.unlocked(r.near.router.Ended)
+	}
+	newLine := func() *bubble.Link { return &bubble.Link{RTT: 20 * time.Millisecond} }
+
+	t.Run("an ordered queue is not split", func(t *testing.T) {
+		c := rollingLine("A-B-C")
+		c.size = size{bytes: 4000}
+		executeWithoutLedger(t, c, func(r *run) {
+			toA, toC := newLine(), newLine()
+			r.stopsBetween(toA, toC)
+			r.sendAndLeave(entries, entries, 500)
+			stallAtFirstOffer(r, entries, toA, toC)
+			w := r.worker(site{router: r.routers[0]}, entries, 100, 0)
+			r.awaitReceived(timeout, 500, w)
+			r.checkOrder(w)
+		})
+	})
+	t.Run("the jobs that a hung worker returns at the end still leave", func(t *testing.T) {
+		c := rollingLine("A-B-C")
+		c.size = size{bytes: 200}
+		executeWithoutLedger(t, c, func(r *run) {
+			toA, toC := newLine(), newLine()
+			r.stopsBetween(toA, toC)
+			r.worker(r.near, queued, 100, time.Hour)
+			r.sendAndLeave(queued, queued, 101)
+			stallAtFirstOffer(r, queued, toA, toC)
+			r.wantAcceptedDone(queued, r.routers[0], r.far.router)
+		})
+	})
+	t.Run("an edge router makes no dead letters", func(t *testing.T) {
+		c := rollingLine("E-A")
+		c.size = size{bytes: 8000}
+		executeWithoutLedger(t, c, func(r *run) {
+			line := newLine()
+			r.near.router.Mesh().SetLink(line)
+			r.unlocked(r.line[0].Reset)
+			r.sleep(5 * time.Second)
+			reader := r.worker(r.near, dead, 100, 0)
+			r.worker(r.far, queued, 1, time.Second)
+			r.sendAndLeave(queued, queued, 900)
+			r.sleep(propagation)
+			stallAtFirstOffer(r, queued, line)
+			if len(reader.received) > 0 {
+				r.Errorf("%d dead letters", len(reader.received))
+			}
+		})
+	})
+}
+
+// The line to A is too slow for the other queue, but not for the ordered one.
+func TestBacklog_SmallOrderedQueueIsNotSplit(t *testing.T) {
+	c := rollingLine("A-B-C")
+	c.size = size{bytes: 4000}
+	executeWithoutLedger(t, c, func(r *run) {
+		r.stopsBetween(&bubble.Link{RTT: time.Millisecond, Bandwidth: 1e6}, &bubble.Link{RTT: 80 * time.Millisecond})
+		r.sendAndLeave(queued, queued, 1000)
+		r.sendAndLeave(entries, entries, 80)
+		r.timeShutdown(r.near.router)
+		r.wantLogged(r.near.router, 0, "at shutdown")
+		w := r.worker(site{router: r.routers[0]}, entries, 100, 0)
+		r.awaitReceived(timeout, 80, w)
+		r.checkOrder(w)
+	})
+}
+
+// The healthy worker finishes the queued jobs in time. Only the jobs of the hung worker become dead letters.
+func TestBacklog_HungWorkerBesideAHealthyOne(t *testing.T) {
+	c := queueLine("A-B")
+	c.size = size{bytes: 1000}
+	executeWithoutLedger(t, c, func(r *run) {
+		reader := r.worker(r.near, dead, 100, 0)
+		r.worker(r.near, queued, 300, time.Hour)
+		r.sendAndLeave(queued, queued, 900)
+		healthy := r.worker(r.near, queued, 5, 10*time.Millisecond)
+		r.timeShutdown(r.near.router)
+		if len(healthy.received) < 600 || len(reader.received) > 300 {
+			r.Errorf("the healthy worker has got %d jobs, and the reader %d", len(healthy.received), len(reader.received))
+		}
+		r.wantAcceptedDone(queued, r.far.router)
 	})
 }
 

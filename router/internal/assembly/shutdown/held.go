@@ -44,6 +44,7 @@ func (r *rescue) requeue(selects func(*links.Sender, *queue, *links.Hop) bool, k
 		}
 		keep := func(a links.Address, worker *links.Outlet) int { return keeps(r.queues[a], worker) }
 		s.RequeueJobs(isSelected, keep, func(a links.Address) {
+			r.queues[a].takenBack++
 			if s.Peer().Router {
 				r.queues[a].recalled++
 			}

@@ -19,6 +19,8 @@ const (
 	windowGrowth = 4
 	// promptAnswer is the time, besides the round trip, within which an answer says too little about the rate of the line.
 	promptAnswer = 250 * time.Millisecond
+	// slowTime is how long a line must stay slow to prove that it is more than a retransmission or a pause of the neighbour.
+	slowTime = 750 * time.Millisecond
 )
 
 // A neighbour is a connected interior router that takes jobs over.
@@ -30,8 +32,10 @@ type neighbour struct {
 	rate     float64 // bytes per second; 0 while the answers are prompt
 
 	// As of the latest poll.
-	limit int64 // for the unanswered bytes
-	slow  bool  // its line alone cannot carry the unfinished jobs in time
+	limit      int64     // for the unanswered bytes
+	spare      int64     // the bytes that its line can carry in time, besides the unanswered ones
+	slowSince  time.Time // since when that is less than the unfinished jobs; zero if it is not
+	provedSlow bool      // that has lasted for slowTime
 }
 
 // updateNeighbours returns the neighbours behind ways. The known ones keep their order, so that a queue stays with its neighbour.
@@ -66,17 +70,48 @@ func (n *neighbour) measure(bytes int64, took time.Duration, answered bool) {
 	}
 }
 
-// plan sets limit and slow, given the bytes that no neighbour has been offered yet and the time that is left. A line gets only as
-// much as it carries in half of that time, because its rate may fall.
-func (n *neighbour) plan(bytes int64, left time.Duration, isOnly, isFinal bool) {
-	capacity := int64(n.rate * left.Seconds())
-	n.slow = n.rate > 0 && capacity < bytes+n.offered-n.answered
-	switch {
-	case isOnly, isFinal && n.rate == 0:
-		n.limit = math.MaxInt64
-	case n.rate == 0:
-		n.limit = n.window
-	default:
-		n.limit = max(min(n.window, capacity/2), 1)
+// planLines limits the offers to each neighbour, given the size of all unfinished jobs. It reports whether all lines have proved too
+// slow for them.
+func (r *rescue) planLines(bytes int64, now time.Time) (congested bool) {
+	if len(r.neighbours) == 0 {
+		return false
 	}
+	left := max(r.times.withdraw.Sub(now), r.times.handOver.Sub(now)/2)
+	congested = true
+	for _, n := range r.neighbours {
+		n.plan(bytes, now, left, r.times.scaled(slowTime))
+		congested = congested && n.provedSlow
+	}
+	// A window keeps jobs for a better line. The only line has no better one, and at the end neither has the fastest.
+	if len(r.neighbours) == 1 || r.stage == final {
+		slices.MaxFunc(r.neighbours, byRate).limit = math.MaxInt64
+	}
+	return congested
+}
+
+// plan updates the neighbour's limit and its state, given the bytes that no neighbour has been offered yet and the time that is left.
+// A line gets only as much as it carries in half of that time, because its rate may fall.
+func (n *neighbour) plan(bytes int64, now time.Time, left, slowTime time.Duration) {
+	n.limit = n.window
+	n.spare = math.MaxInt64
+	if n.rate > 0 {
+		capacity := int64(n.rate * left.Seconds())
+		n.limit = max(min(n.window, capacity/2), 1)
+		n.spare = capacity - (n.offered - n.answered)
+	}
+	switch {
+	case n.spare >= bytes:
+		n.slowSince = time.Time{}
+	case !n.isSlow():
+		n.slowSince = now
+	}
+	n.provedSlow = n.isSlow() && now.Sub(n.slowSince) >= slowTime
+}
+
+// isSlow reports whether the neighbour's line alone cannot carry the unfinished jobs in time.
+func (n *neighbour) isSlow() bool { return !n.slowSince.IsZero() }
+
+// byRate orders neighbours by the rate of their lines. One whose answers are prompt is the fastest.
+func byRate(a, b *neighbour) int {
+	return cmp.Compare(cmp.Or(a.rate, math.Inf(1)), cmp.Or(b.rate, math.Inf(1)))
 }

@@ -15,14 +15,14 @@ import (
 type Content struct {
 	// whole is the complete message when the short way is taken. It is set
 	// before the Content is shared and does not change while there are readers.
-	whole   [1]Slice
-	isWhole bool
+	whole [1]Slice
 	// run are several whole messages, of which that is the first. Each belongs to whoever
 	// reads it, who releases it (Drop) or takes it (Take).
 	run  []Slice
 	room *[]Slice // the memory of run, from a pool
 
 	readers atomic.Int32 // cursors that have not finished
+	isWhole bool         // whole is set
 
 	mu      mutex[Content] // guards the fields below, once the Content is shared
 	pieces  []piece        // pieces[0] is the oldest that some reader has not passed

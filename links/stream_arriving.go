@@ -9,8 +9,11 @@ type Arriving struct {
 	Unknown bool // the address of some message cannot be read yet
 }
 
-// Arriving lets a shutdown find the receivers that an upload needs. It reads the envelope of the current message if that has not
-// been done yet, and is called under the lock of the link's connection.
+// Arriving implements Link.
+func (s *Sender) Arriving() Arriving { return Arriving{} }
+
+// Arriving implements Link. It reads the envelope of the current message if that has not been done yet, and is called under the
+// lock of the link's connection.
 func (r *Receiver) Arriving() (a Arriving) {
 	a.Unknown = slices.ContainsFunc(r.backlog.Frames(), func(f waitingFrame) bool { return f.first })
 	d := r.current.d

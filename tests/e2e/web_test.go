@@ -65,7 +65,7 @@ func newSite(t *testing.T, text string) *site {
 	s := &site{t: t}
 	base := buffers.Outstanding()
 	logs := logging.New(logging.Options{Stderr: s})
-	r, err := router.New(router.Options{Config: c, Logs: logs})
+	r, err := router.New(router.Options{Config: c, Logs: logs, NumberFromOne: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,6 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/control/live"
 )
 
 // This file acts on the jobs that have left their queues, and are unsettled on outgoing links.
@@ -53,18 +52,3 @@ func (r *rescue) requeue(selects func(*links.Sender, *queue, *links.Hop) bool, k
 }
 
 func keepsNone(*queue, *links.Outlet) int { return 0 }
-
-// eachSender calls f for each outgoing link, under the lock of its connection.
-func eachSender(state *live.State, f func(*links.Sender)) {
-	for _, c := range state.All() {
-		c.Driver.Do(func(tc *transport.Conn) {
-			tc.Sessions(func(session *transport.Session) {
-				session.Links(func(l transport.Link) {
-					if s, ok := l.(*links.Sender); ok {
-						f(s)
-					}
-				})
-			})
-		})
-	}
-}

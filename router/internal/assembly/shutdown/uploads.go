@@ -14,8 +14,7 @@ func (s *shutdown) expectArriving(e *expected, link links.Link, l *links.Status)
 	if !link.Endpoint().Receiving() && l.SessionBytes == 0 {
 		return
 	}
-	r, ok := link.(*links.Receiver)
-	if !ok {
+	if l.Other != nil {
 		e.partners = append(e.partners, l.Other)
 		return
 	}
@@ -24,7 +23,7 @@ func (s *shutdown) expectArriving(e *expected, link links.Link, l *links.Status)
 		s.expectAt(e, name)
 		return
 	}
-	arriving := r.Arriving()
+	arriving := link.Arriving()
 	if arriving.To != "" {
 		s.expectAt(e, address.Parse(arriving.To, s.State.Shared.Identity).WithPhase(arriving.Phase))
 	}

@@ -146,6 +146,9 @@ func (c *Coordinator) Status() links.Status {
 // Stop implements links.Link. The link stays usable, so that open transactions can commit.
 func (c *Coordinator) Stop() {}
 
+// Arriving implements links.Link.
+func (c *Coordinator) Arriving() links.Arriving { return links.Arriving{} }
+
 // CoordinatorIn reports whether a session has a link to a coordinator, and whether it has one to the router's own
 // coordinator.
 func CoordinatorIn(s *transport.Session) (transacted, local bool) {

@@ -111,6 +111,9 @@ func TestCloseDialog(t *testing.T) {
 
 	b.Click("Close")
 	b.WaitFor("Close the connection of till-217")
+	// The dialog opens again before the browser has announced that it has closed.
+	browser.Evaluate[bool](b, `document.getElementById("ask").close(),
+		[...document.querySelectorAll("main button")].find((e) => e.innerText === "Close").click(), true`)
 	rig.Must(t, c.Close())
 	b.WaitFor("This connection has closed.")
 	b.Click("Close it")

@@ -105,7 +105,10 @@ function confirmed(question, button) {
     h("button", { value: "yes", class: "main" }, button), h("button", { value: "", autofocus: true }, "Cancel")));
   ask.returnValue = "";
   ask.showModal();
-  return new Promise((resolve) => { ask.onclose = () => resolve(ask.returnValue === "yes"); });
+  return new Promise((resolve) => {
+    // The event of the previous question can arrive after this one has opened.
+    ask.onclose = () => { if (!ask.open) resolve(ask.returnValue === "yes"); };
+  });
 }
 
 /** Returns the view that the address of the page names, and its argument. Anybody may have made a link to here. */

@@ -198,6 +198,36 @@ func TestReceiveKeepsMessagesOfAnOrdinaryAddress(t *testing.T) {
 	}
 }
 
+// A router keeps no copy of a message above 32 MiB once it has sent that much of it.
+func TestReceiveKeepsAVeryLargeMessage(t *testing.T) {
+	m := receiveMesh(t)
+	b := browser.Open(t, page(m.Router("A")))
+	message, err := (&messaging.Message{Body: strings.Repeat("x", 34<<20)}).Append(nil)
+	rig.Must(t, err)
+	for _, c := range []struct {
+		address, sender string
+		settled         bool
+	}{{"jobs.1", "A", false}, {"jobs.2", "A", true}, {"jobs.3", "B", false}, {"jobs.4", "E", true}, {"plain", "A", true}} {
+		b.Visit(page(m.Router("A")) + "console/#/addresses/" + c.address)
+		b.WaitFor(c.address, "Try it")
+		b.Click("Receive here")
+		out := rig.Sender(t, rig.Session(t, m.Addr(c.sender)), c.address, raw.SenderOptions{Settled: c.settled})
+		sent := make(chan error, 1)
+		go func() { sent <- out.Send(message, c.settled) }()
+		b.WaitFor("xxx [truncated]")
+		b.Click("Put it back")
+		b.WaitFor("[truncated] put back")
+		b.Click("Receive here")
+		b.Click("Accept and remove it")
+		b.WaitFor("[truncated] removed")
+		rig.Must(t, <-sent)
+		if !c.settled {
+			rig.Must(t, out.WaitSettled(1))
+		}
+		wantNoFailure(t, m, c.address)
+	}
+}
+
 // At a topic or a multicast address the page is no receiver, even if nothing was known about the address before.
 func TestReceiveOnlyWatchesCopies(t *testing.T) {
 	m := receiveMesh(t)

@@ -77,13 +77,16 @@ class Described {
 const decoder = new TextDecoder();
 
 export class Reader {
+  /** A string or binary value may end early, because b is only the beginning of a message. */
+  truncated = false;
+
   constructor(b) { this.b = b; this.v = new DataView(b.buffer, b.byteOffset, b.byteLength); this.at = 0; }
 
   get more() { return this.at < this.b.length; }
   uint8() { return this.v.getUint8(this.at++); }
   uint32() { this.at += 4; return this.v.getUint32(this.at - 4); }
   take(n) {
-    if (n > this.b.length - this.at) throw new Error("a value is longer than its frame");
+    if (n > this.b.length - this.at && !this.truncated) throw new Error("a value is longer than its frame");
     this.at += n;
     return this.b.subarray(this.at - n, this.at);
   }
@@ -158,6 +161,9 @@ const SENDER = false, RECEIVER = true;
 
 const MAX_FRAME = 64 << 10;
 const WINDOW = 0x7fffffff; // frames; credit is what bounds them
+// An InspectingLink reads at most PREVIEW_BYTES and one window of a message. Routers keep a copy of at least 512 KiB.
+const PREVIEW_BYTES = 128 << 10;
+const PREVIEW_WINDOW = 3; // frames
 const HEADER = (id) => new Uint8Array([65, 77, 81, 80, id, 1, 0, 0]);
 
 /** An error that the peer has sent. */
@@ -174,9 +180,10 @@ export class LoginNeeded extends Error {}
 
 export class Connection {
   /** Connects and logs in. */
-  static open(url, { user = "", password = "", container }) {
+  static open(url, { user = "", password = "", container, incomingWindow = WINDOW }) {
     return new Promise((resolve, reject) => {
       const c = new Connection(url, user, password, container);
+      c.incomingWindow = incomingWindow;
       c.ready = () => resolve(c);
       c.failed = reject;
     });
@@ -189,6 +196,8 @@ export class Connection {
     this.nextIncoming = 0;
     this.room = 0; // remote-incoming-window
     this.onclose = () => {};
+    /** @type {InspectingLink | null} The latest result of inspect, which ends with this connection. */
+    this.inspecting = null;
     this.ws = new WebSocket(url, "amqp");
     this.ws.binaryType = "arraybuffer";
     this.ws.onopen = () => this.ws.send(HEADER(3));
@@ -210,6 +219,7 @@ export class Connection {
     this.ws.close();
     this.failed(why);
     for (const link of this.links) link?.end(why);
+    this.inspecting?.close();
     this.onclose(why);
   }
 
@@ -248,7 +258,7 @@ export class Connection {
     this.opened = true;
     this.frame(0, composite(OPEN, [this.container, location.hostname, uint(MAX_FRAME), ushort(0), null, null, null, null, null,
       { product: "sluice-console" }]));
-    this.frame(0, composite(BEGIN, [null, uint(0), uint(WINDOW), uint(WINDOW)]));
+    this.frame(0, composite(BEGIN, [null, uint(0), uint(this.incomingWindow), uint(WINDOW)]));
   }
 
   frame(type, performative, payload = []) {
@@ -320,7 +330,7 @@ export class Connection {
   }
 
   flow(link) {
-    this.frame(0, composite(FLOW, [uint(this.nextIncoming), uint(WINDOW), uint(this.nextOutgoing), uint(WINDOW),
+    this.frame(0, composite(FLOW, [uint(this.nextIncoming), uint(this.incomingWindow), uint(this.nextOutgoing), uint(WINDOW),
       ...(link ? [uint(link.handle), uint(link.count), uint(link.credit)] : [])]));
   }
 
@@ -376,13 +386,22 @@ export class Connection {
   }
 
   /**
-   * Attaches an InspectingLink.
+   * Attaches an InspectingLink. It gets a connection of its own, because it closes the session's window.
    * @param {string} address
    * @param {boolean} atBroker The address has a link route.
    * @returns {Promise<InspectingLink>}
    */
-  inspect(address, atBroker) {
-    return this.attach(new InspectingLink(this, address, atBroker));
+  async inspect(address, atBroker) {
+    const { user, password, container } = this;
+    const own = await Connection.open(this.ws.url, { user, password, container: `${container}-receive`, incomingWindow: PREVIEW_WINDOW });
+    try {
+      if (this.over) throw this.over;
+      this.inspecting = new InspectingLink(own, address, atBroker);
+      return await own.attach(this.inspecting);
+    } catch (err) {
+      own.close();
+      throw err;
+    }
   }
 
   /** Attaches a link to send on. */
@@ -411,6 +430,7 @@ class Link {
   pump() {}
   flow() {}
   settled() {}
+  dispose(id, outcome) { this.connection.frame(0, composite(DISPOSITION, [RECEIVER, uint(id), null, true, described(outcome, [])])); }
   end(why) { this.over = why; this.reject(why); this.onclose(why); }
   close() {
     if (this.closing || this.connection.over) return;
@@ -431,23 +451,12 @@ class ReceivingLink extends Link {
     if (f.aborted) { this.parts = []; return this.used(); }
     this.parts.push(payload.slice());
     if (f.more) return;
-    const message = new Uint8Array(this.parts.reduce((n, p) => n + p.length, 0));
-    this.parts.reduce((at, p) => { message.set(p, at); return at + p.length; }, 0);
+    const message = decodeParts(this.parts);
     this.parts = [];
-    let decoded;
-    try {
-      decoded = decodeMessage(message);
-    } catch (err) {
-      decoded = { properties: {}, application: {}, body: `(this page cannot show the message: ${err.message})` };
-    }
-    this.arrived(decoded, this.delivery);
-  }
-  arrived(message, { id, settled }) {
-    if (!settled) this.dispose(id, ACCEPTED);
+    if (!this.delivery.settled) this.dispose(this.delivery.id, ACCEPTED);
     this.used();
     this.onmessage(message);
   }
-  dispose(id, outcome) { this.connection.frame(0, composite(DISPOSITION, [RECEIVER, uint(id), null, true, described(outcome, [])])); }
   used() {
     this.count++;
     if (--this.credit > this.most / 2 || this.closing) return;
@@ -457,53 +466,121 @@ class ReceivingLink extends Link {
 }
 
 /**
+ * @param {Uint8Array[]} parts The payloads of a message's transfers.
+ * @param {boolean} [truncated] Further transfers are missing.
+ */
+function decodeParts(parts, truncated = false) {
+  const message = new Uint8Array(parts.reduce((n, p) => n + p.length, 0));
+  parts.reduce((at, p) => { message.set(p, at); return at + p.length; }, 0);
+  try {
+    return decodeMessage(message, truncated);
+  } catch (err) {
+    return { properties: {}, application: {}, body: `(this page cannot show the message: ${truncated ? "it is too large" : err.message})` };
+  }
+}
+
+/**
+ * @typedef {object} Inspected The message that an InspectingLink is receiving or holds.
+ * @property {number} id Its delivery-id.
+ * @property {"arriving" | "shown" | "accepting"} state
+ * @property {Uint8Array[]} parts The payloads that have arrived before it was shown.
+ * @property {boolean} settled
+ * @property {boolean} complete
+ */
+
+/**
  * Receives one message for each call of next, and settles it only in accept. Closing the link puts the message back.
  *
  * A router would count the outcome released as a failed attempt at a work queue, and pass it on to the sender elsewhere. So the
  * link leaves without an outcome, like a polling consumer of a queue, for which routers keep even pre-settled messages.
+ *
+ * A router gives up its copy of a very large message while it sends it. So the link reads only the beginning of a message, until
+ * accept is called.
  */
-export class InspectingLink extends ReceivingLink {
+export class InspectingLink extends Link {
+  /**
+   * @param {Connection} connection One that has no other link.
+   * @param {string} address
+   * @param {boolean} atBroker
+   */
   constructor(connection, address, atBroker) {
-    super(connection, address, 1, null);
+    super(connection, RECEIVER, address);
     this.atBroker = atBroker;
     this.settleMode = ubyte(0); // unsettled
     this.defaultOutcome = described(RELEASED, []);
     this.capability = atBroker ? null : symbol("queue");
     this.properties = new Map([[symbol("sluice.inspects"), true]]);
-    /** @type {number | null} The delivery-id of the unsettled message. */
-    this.held = null;
+    /** @type {Inspected | null} */
+    this.current = null;
     /** @type {(message: {body: unknown}, settled: boolean) => void} */
     this.onmessage = () => {};
-    /** Called when the sender has taken the unsettled message back. */
+    /** Called when accept has taken effect. */
+    this.onaccepted = () => {};
+    /** Called when the sender has settled or aborted the message that is shown. */
     this.onrevoke = () => {};
   }
-  begin() {}
-  next() { this.credit = 1; this.connection.flow(this); }
-  used() { // after an aborted message
-    this.count++;
-    if (!this.closing) this.next();
+  next() {
+    this.current = null;
+    this.credit = 1;
+    this.connection.flow(this);
   }
-  arrived(message, { id, settled }) {
-    this.count++;
-    this.credit = 0;
-    if (this.closing) return;
-    this.held = settled ? null : id;
-    this.onmessage(message, settled);
+  /**
+   * @param {{deliveryId?: number, settled?: boolean, more?: boolean, aborted?: boolean}} f
+   * @param {Uint8Array} payload
+   */
+  transfer(f, payload) {
+    if (!this.current) {
+      this.current = { id: f.deliveryId, state: "arriving", parts: [], settled: false, complete: false };
+      this.count++;
+      this.credit = 0;
+    }
+    const m = this.current;
+    m.settled ||= f.settled === true;
+    m.complete = !f.more;
+    if (f.aborted && m.state === "arriving") this.next();
+    else if (f.aborted) this.onrevoke();
+    else if (m.state === "arriving") this.preview(m, payload);
+    else if (m.state === "accepting") this.accept();
   }
+  /**
+   * @param {Inspected} m
+   * @param {Uint8Array} payload
+   */
+  preview(m, payload) {
+    m.parts.push(payload.slice());
+    if (!m.complete && m.parts.reduce((n, p) => n + p.length, 0) < PREVIEW_BYTES) {
+      this.connection.flow();
+      return;
+    }
+    m.state = "shown";
+    this.onmessage(decodeParts(m.parts, !m.complete), m.settled);
+  }
+  /**
+   * @param {number} first
+   * @param {number} last
+   */
   settled(first, last) {
-    if (this.held == null || this.held < first || this.held > last) return;
-    this.held = null;
-    this.onrevoke();
+    const m = this.current;
+    if (!m || m.id < first || m.id > last) return;
+    m.settled = true;
+    if (m.state === "shown") this.onrevoke();
   }
+  /** Accepts the message that is shown, or asks for more of it if it is incomplete. */
   accept() {
-    this.dispose(this.held, ACCEPTED);
-    this.held = null;
+    const m = this.current;
+    m.state = "accepting";
+    if (!m.complete) {
+      this.connection.flow();
+      return;
+    }
+    if (!m.settled) this.dispose(m.id, ACCEPTED);
+    this.current = null;
+    this.onaccepted();
   }
   close() {
-    if (this.over) return;
-    if (this.atBroker && this.held != null) this.dispose(this.held, RELEASED);
-    this.held = null;
-    super.close();
+    if (this.atBroker && this.current && !this.current.settled) this.dispose(this.current.id, RELEASED);
+    if (!this.over) super.close();
+    this.connection.close();
   }
 }
 
@@ -561,9 +638,11 @@ export function encodeMessage({ properties: p = {}, application, body }) {
   return encode(...sections);
 }
 
-export function decodeMessage(b) {
+export function decodeMessage(b, truncated = false) {
   const m = { properties: {}, application: {}, body: null };
-  for (const r = new Reader(b); r.more;) {
+  const r = new Reader(b);
+  r.truncated = truncated;
+  while (r.more) {
     const { code, value } = r.any();
     if (code === 0x73) m.properties = { messageId: value[0], to: value[2], subject: value[3], replyTo: value[4], correlationId: value[5] };
     else if (code === 0x74) m.application = value;

@@ -37,7 +37,7 @@ function bodyText(body) {
 export class Receiver {
   /** @type {{link?: import("../amqp.js").InspectingLink} | null} From "Receive here" until the page stops receiving. */
   session = null;
-  /** @type {{key: number, when: Date, text: string, seconds: number, timer: ReturnType<typeof setTimeout>} | null} */
+  /** @type {{key: number, when: Date, text: string, seconds: number, timer: ReturnType<typeof setTimeout>, removing?: boolean} | null} */
   held = null;
   /** @type {{key: number, when: Date, text: string, fate: string}[]} The latest first. */
   earlier = [];
@@ -68,8 +68,9 @@ export class Receiver {
     return [
       held ? h("div", { key: held.key, class: "held" },
         h("pre", {}, held.text),
-        h("p", {}, button("Put it back", () => this.end()), " ", button("Accept and remove it", () => this.accept()), " ",
-          h("span", { class: "quiet" }, `Unless you remove it, the message goes back after ${many(held.seconds, "second")}, or when you leave this page.`)))
+        h("p", {}, held.removing ? "Receiving the rest of this large message, in order to remove it…" : [
+          button("Put it back", () => this.end()), " ", button("Accept and remove it", () => this.accept()), " ",
+          h("span", { class: "quiet" }, `Unless you remove it, the message goes back after ${many(held.seconds, "second")}, or when you leave this page.`)]))
         : h("p", {}, this.session || tapping ? running : stopped),
       this.error && h("p", { class: "wrong", role: "alert" }, this.error),
       this.tapped && tapResults(),
@@ -137,8 +138,13 @@ export class Receiver {
       if (settled) this.end("arrived pre-settled, and cannot be put back");
       page.draw();
     };
+    link.onaccepted = () => {
+      this.record("removed");
+      link.next();
+      page.draw();
+    };
     link.onrevoke = () => {
-      this.end("taken back by the router");
+      this.end("settled or aborted by the router");
       page.draw();
     };
     link.onclose = (/** @type {Error} */ err) => {
@@ -151,9 +157,9 @@ export class Receiver {
   accept() {
     const link = this.session?.link;
     if (!link || !this.held) return;
+    clearTimeout(this.held.timer);
+    this.held.removing = true;
     link.accept();
-    this.record("removed");
-    link.next();
   }
 
   /** @param {Error} err */
@@ -163,9 +169,10 @@ export class Receiver {
   }
 
   /** Stops receiving, which puts the held message back. */
-  end(fate = "put back") {
-    this.session?.link?.close();
-    this.session = null;
+  end(fate = this.held?.removing ? "not accepted" : "put back") {
+    const link = this.session?.link;
+    this.session = null; // first, so that link.onclose reports no error
+    link?.close();
     this.record(fate);
     if (this.tapped) stopTap();
   }

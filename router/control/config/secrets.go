@@ -24,10 +24,12 @@ const passwordPattern = `pas+[a-z]?w|pass[a-z]?ord|[a-z]{2,4}sword`
 
 var (
 	// secretName matches a name that may be that of a password.
-	secretName = regexp.MustCompile(`(?i)` + passwordPattern + `|secret\b`)
+	secretName = regexp.MustCompile(`(?i)` + passwordPattern + `|secret(\b|_|key)`)
 	// joinedSecret matches a password attribute inside another value. YAML joins an indented line to the preceding value if the
 	// line has no colon with a space after it.
 	joinedSecret = regexp.MustCompile(`(?i)\s\W*(sasl-?)?(` + passwordPattern + `)`)
+	// plainName matches a name that cannot include the separator before a value.
+	plainName = regexp.MustCompile(`^[\w-]+$`)
 	// reference matches a value that only says where a password is.
 	reference = regexp.MustCompile(`^"?(env:\w+|file:[^\s,"]+|\$\{\w+\})"?\s*($|[\n,}#])`)
 	// closedQuotes matches a value that begins with a quoted text.
@@ -46,7 +48,7 @@ type secretTracker struct {
 func (t *secretTracker) noteName(name string, pos Position, written string) {
 	secret := secretName.MatchString(name)
 	opensMap := strings.HasPrefix(written, "{")
-	wellFormed := opensMap || (written != "" && !strings.ContainsAny(name, " \t=;,\"'"))
+	wellFormed := opensMap || (written != "" && plainName.MatchString(name))
 	mayBePart := (t.afterSecret && !(t.quoted && wellFormed)) || (secret && !wellFormed)
 	// After many suspects the file cannot be valid, and the slow comparison of names is skipped.
 	suspect := mayBePart && (t.hides(pos) || len(t.suspects) > maxMistakes || !resemblesName(name))

@@ -100,6 +100,16 @@ func TestPasswordWithMisspelledNameIsNeverQuoted(t *testing.T) {
 	}
 }
 
+func TestPasswordAfterAGuessedNameOrAWrongColonIsNeverQuoted(t *testing.T) {
+	for _, line := range []string{
+		"secretKey: a,hunter2", "secret_key=hunter2", "clientSecret hunter2", "saslPassword：hunter2: x", "saslPassword.hunter2: x",
+	} {
+		if got := mistakesOf("x.yaml", "connector: {"+line+"}"); strings.Contains(got, "hunter2") {
+			t.Errorf("%q: %s", line, got)
+		}
+	}
+}
+
 func TestOrdinaryNamesHideNoWarning(t *testing.T) {
 	layouts := map[string]string{
 		"flow.yaml":  "vhost:\n- hostname: h\n  groups:\n    %: {users: ann, targets: \"a/#, %\", remoteHosts: \"*\"}\n    clerks: {users: bob}\n",

@@ -52,6 +52,10 @@ func TestNumbersFromBeforeARestartNameNoOtherClient(t *testing.T) {
 			for i := range 30 {
 				s.do(fmt.Sprintf("receiver %s till-%d orders", router, i))
 			}
+			s.do("sluice stat links " + where) // links get their numbers when they are first listed
+			if total := s.mesh.Router(router).Inside().Snapshot().ConnectionsTotal; total < 30 || total > 100 {
+				t.Errorf("%s counts %d opened connections", router, total)
+			}
 
 			for command, want := range map[string]string{
 				"close " + connection: "exit 1: the router has no connection " + connection + "; it has closed",

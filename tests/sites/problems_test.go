@@ -33,6 +33,9 @@ func TestUnreachableSite(t *testing.T) {
 			m.stop("paris")
 			m.start("paris")
 			want("just after a restart", 10*time.Second)
+			if got := m.routers["paris"].Inside().UnreachableRouters(); !slices.Equal(got, []string{"rome"}) {
+				t.Errorf("%s site, just after a restart: the unreachable routers are %q", role, got)
+			}
 			want("after a restart", 20*time.Second, "unreachable-site rome")
 			m.start("rome")
 			want("when it is back", 10*time.Second)

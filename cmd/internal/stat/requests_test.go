@@ -157,6 +157,15 @@ func TestDiagnosisOfAnAddress(t *testing.T) {
 	}
 }
 
+func TestSenderWaitNamesTheConnection(t *testing.T) {
+	a := agentWith("router.link",
+		map[string]any{"linkName": "other", "connectionId": "123456788"},
+		map[string]any{"linkName": "own", "connectionId": "123456789"},
+	)
+	a.Tables["router"] = rows(map[string]any{"linkCount": int32(2)})
+	sameValues(t, "wait", Wait{Connection: "123456789"}, SenderWait(t.Context(), a, "own"))
+}
+
 func TestExampleOfAProblem(t *testing.T) {
 	got := []string{problemOf(recordOf()).example, problemOf(recordOf("subject", "q", "waiting", int64(3))).example}
 	sameValues(t, "examples", []string{"router A", `"q" (3 waiting at A)`}, got)

@@ -134,6 +134,13 @@ func TestOrdinaryNamesHideNoWarning(t *testing.T) {
 	}
 }
 
+func TestUnknownSettingInAGroupAboutPasswordsIsNamed(t *testing.T) {
+	got := mistakesOf("x.yaml", "vhost: {hostname: h, groups: {password-reset: {colour: red}}}")
+	if !strings.Contains(got, `no attribute "colour"`) {
+		t.Error(got)
+	}
+}
+
 func TestUnknownSettingAfterACompletePasswordIsNamed(t *testing.T) {
 	t.Setenv("PW", "x")
 	for file, layout := range map[string]string{

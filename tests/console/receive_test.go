@@ -188,7 +188,7 @@ func TestReceiveKeepsMessagesOfAnOrdinaryAddress(t *testing.T) {
 	}{{"A", false}, {"A", true}, {"B", false}, {"E", true}} {
 		address := fmt.Sprint("plain-", c.sender, "-", c.settled)
 		b.Visit(page(m.Router("A")) + "console/#/addresses/" + address)
-		b.WaitFor(address, "This address is not a work queue")
+		b.WaitFor(address, "Unless this address is a work queue")
 		b.Click("Receive here")
 		sendTexts(t, rig.Sender(t, rig.Session(t, m.Addr(c.sender)), address, raw.SenderOptions{Settled: c.settled}), 5, c.settled)
 		waitHeld(t, b, "text 1.")

@@ -24,8 +24,8 @@ function explanation(a) {
   if (sendsCopies(a)) return "This page then shows a sample of the messages. It does not become a receiver, so senders and receivers are not affected.";
   const how = "This page takes one message at a time, which other receivers do not get meanwhile. It removes the message only if you say so.";
   if (a.workQueue || a.linkRouted || a.brokerSenders) return how;
-  return `${how} This address is not a work queue: waiting senders start to send, and if no other receiver takes their messages within a minute after you stop, `
-    + "the messages may go back to their senders or be lost.";
+  return `${how} Unless this address is a work queue, waiting senders start to send. When you stop, the messages that no other receiver takes `
+    + "may go back to their senders or be lost.";
 }
 
 /** @param {unknown} body */

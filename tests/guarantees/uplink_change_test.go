@@ -163,3 +163,27 @@ func TestUplinkChange_MovesWhatTheDeadUplinkHasNotBegun(t *testing.T) {
 		})
 	}
 }
+
+// Large messages of several senders arrive between two uplinks, and compete for a subscriber at the edge router.
+func TestUplinkChange_LargeMessagesOfSeveralSenders(t *testing.T) {
+	c := uplinkRing(false, 0)
+	c.rtt = 200 * time.Millisecond
+	executeWithoutLedger(t, c, func(r *run) {
+		f := fixture{run: r, addressKind: addressKind{target: topic}}
+		edge := site{router: r.routers[1]}
+		workers := []*worker{r.worker(site{router: r.routers[3]}, topic, 10, 0), r.worker(edge, topic, 10, 0)}
+		r.sleep(2 * propagation)
+		senders := []*sender{r.readySender(edge, topic), r.readySender(edge, topic), r.readySender(edge, topic)}
+		r.unlocked(r.routers[0].Stop)
+		for edge.router.Edge().Interior == "A" {
+			r.sleep(time.Millisecond)
+		}
+		for _, s := range senders {
+			f.offer(s, 1, 10<<20, traits{})
+		}
+		r.await(time.Minute, "the senders", func() bool {
+			return !slices.ContainsFunc(senders, func(s *sender) bool { return s.sent == 0 })
+		})
+		r.wantAll(workers...)
+	})
+}

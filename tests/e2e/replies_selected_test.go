@@ -155,30 +155,47 @@ func TestSelectedReply_OfASharedService(t *testing.T) {
 // Consumers attach while replies arrive, and while the filters are applied to the waiting ones.
 func TestSelectedReply_ConsumersRaceWithReplies(t *testing.T) {
 	withTemporaryQueue(t, func(_ *network, _ *bubble.Router, client *Peer, service *topicSender, address string) {
-		wantSelected(client, 1, address, "k < 0", "[]")
-		for k := range 60 {
-			service.Write(With(Transfer(0, uint32(k)), orPanic(numberedReply(address, k, 10).Append(nil))))
-			if handle := uint32(2 + k/10); k%10 == 5 {
-				client.Write(selecting(handle, address, fmt.Sprint("k - k / 6 * 6 = ", k/10)), Flow(handle, 0, 10))
-			}
-		}
-		wait(1)
-		got := make(map[uint32][]any)
-		for _, f := range client.All("transfer") {
-			var transfer frames.Transfer
-			f.Decode(&transfer)
-			got[transfer.Handle] = append(got[transfer.Handle], orPanic(messaging.DecodeMessage(f.Payload)).ApplicationProperties[0].Value)
-		}
-		for rest := range 6 {
-			var want []any
-			for k := rest; k < 60; k += 6 {
-				want = append(want, k)
-			}
-			if has := got[uint32(2+rest)]; fmt.Sprint(has) != fmt.Sprint(want) {
-				client.T.Errorf("a consumer got %v, want %v", has, want)
-			}
-		}
+		raceConsumersWithReplies(client, service, address)
 	})
+}
+
+// Few schedules let a consumer attach in the middle of a turn of the filter backlog.
+func TestSelectedReply_KeepsItsOrderInManySchedules(t *testing.T) {
+	slow.UnderRace(t)
+	for i := range 300 {
+		t.Run(fmt.Sprint(i), bubbles(func(t *testing.T) {
+			r := bubble.New(t, bubble.Options{})
+			client := jmsClient(r, "client")
+			address := createTemporary(client, "temporary-queue")
+			raceConsumersWithReplies(client, publishOn(r.Connect("service"), address), address)
+		}))
+	}
+}
+
+func raceConsumersWithReplies(client *Peer, service *topicSender, address string) {
+	wantSelected(client, 1, address, "k < 0", "[]")
+	for k := range 60 {
+		service.Write(With(Transfer(0, uint32(k)), orPanic(numberedReply(address, k, 10).Append(nil))))
+		if handle := uint32(2 + k/10); k%10 == 5 {
+			client.Write(selecting(handle, address, fmt.Sprint("k - k / 6 * 6 = ", k/10)), Flow(handle, 0, 10))
+		}
+	}
+	wait(1)
+	got := make(map[uint32][]any)
+	for _, f := range client.All("transfer") {
+		var transfer frames.Transfer
+		f.Decode(&transfer)
+		got[transfer.Handle] = append(got[transfer.Handle], orPanic(messaging.DecodeMessage(f.Payload)).ApplicationProperties[0].Value)
+	}
+	for rest := range 6 {
+		var want []any
+		for k := rest; k < 60; k += 6 {
+			want = append(want, k)
+		}
+		if has := got[uint32(2+rest)]; fmt.Sprint(has) != fmt.Sprint(want) {
+			client.T.Errorf("a consumer got %v, want %v", has, want)
+		}
+	}
 }
 
 // A temporary topic is a JMS topic: without a subscriber, a reply is accepted and discarded.
@@ -261,5 +278,49 @@ func TestSelectedReply_StillArriving(t *testing.T) {
 		client.Message("the reply")
 		client.Write(Accept(0))
 		service.Until("", "disposition first=0 settled state=accepted")
+	})
+}
+
+// A second consumer attaches while the first has the reply, and gets it when the first gives it up.
+func TestSelectedReply_PassesToALaterConsumer(t *testing.T) {
+	t.Run("released", func(t *testing.T) {
+		withTemporaryQueue(t, func(_ *network, _ *bubble.Router, client *Peer, service *topicSender, address string) {
+			sendAcceptedReplies(service, address, 1, 10)
+			client.Write(selecting(1, address, "k = 0"), Flow(1, 0, 1))
+			client.Until("", "transfer handle=1")
+			wantSelected(client, 2, address, "k < 1", "[]")
+			client.Write(Settle(0, messaging.Released))
+			wait(1)
+			wantReplies(client, "[0]")
+		})
+	})
+	t.Run("unsent", func(t *testing.T) {
+		withTemporaryQueue(t, func(_ *network, _ *bubble.Router, client *Peer, service *topicSender, address string) {
+			sendAcceptedReplies(service, address, 2, 10)
+			client.WantAnything()
+			narrow := Begin()
+			narrow.IncomingWindow = 1
+			client.BeginSession(1, narrow)
+			credit := Flow(0, 0, 10)
+			credit.IncomingWindow = 1
+			client.Write(On(1, selecting(0, address, "k < 2")), On(1, credit))
+			wait(1)
+			wantReplies(client, "[0]")
+			wantSelected(client, 1, address, "k = 1", "[]")
+			client.Write(On(1, Detach(0, true)))
+			wait(1)
+			wantReplies(client, "[1]")
+		})
+	})
+}
+
+// Credit that other routers hold for future replies does not keep a local service's reply from its consumer.
+func TestSelectedReply_OfALocalServiceBesideARemoteOne(t *testing.T) {
+	withTemporaryQueue(t, func(_ *network, at *bubble.Router, client *Peer, service *topicSender, address string) {
+		sendAcceptedReplies(service, address, 1, 10)
+		client.Write(selecting(1, address, "k = 5"), Flow(1, 0, 1))
+		wait(1)
+		publishOn(at.Connect("local"), address).send(false, numberedReply(address, 5, 10))
+		wantReplies(client, "[5]")
 	})
 }

@@ -25,7 +25,7 @@ func (m *mixed) edgeWithStandby(fault string) *bubble.Router {
 		return nil
 	}
 	edge := m.liveRouter("U")
-	if edge == nil || edge.Edge().Idle == 0 {
+	if edge == nil || edge.Inside().Agent.Status().Idle == 0 {
 		return nil
 	}
 	m.coverage[fault]++
@@ -41,7 +41,7 @@ func (m *mixed) lineDropsPackets() {
 	if edge == nil {
 		return
 	}
-	d, before := time.Second+m.upTo(4*time.Second), edge.Edge()
+	d, before := time.Second+m.upTo(4*time.Second), edge.Inside().Agent.Status()
 	resumed := 2*d + time.Second
 	m.logf("the network drops packets for %v", d)
 	m.endOutage(m.beginOutage(), resumed)
@@ -49,7 +49,7 @@ func (m *mixed) lineDropsPackets() {
 	m.link.Drop(d)
 	m.producerSends()
 	m.sleep(resumed + convergence)
-	if after := edge.Edge(); after.Active != before.Active {
+	if after := edge.Inside().Agent.Status(); after.Active != before.Active {
 		m.violation("an uplink outlasts dropped packets", "after %v, U has left %s for %s", d, before.Interior, after.Interior)
 	}
 }
@@ -76,7 +76,7 @@ func (m *mixed) backlogMeetsUplinkChange() {
 		sendTo(s, 1, pick(m.rng, []int{160 << 10, 600 << 10}), address)
 	}
 	m.sleep(m.propagation())
-	old := m.liveRouter(edge.Edge().Interior)
+	old := m.liveRouter(edge.Inside().Agent.Status().Interior)
 	m.stopRouterAt(slices.Index(m.live, old), "shuts down", func(r *bubble.Router) { m.unlocked(r.Stop) })
 	w.prefetch = 1000
 	w.step()

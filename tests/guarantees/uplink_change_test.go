@@ -114,7 +114,7 @@ func TestUplinkChange_LargeMessageArrivesBetweenUplinks(t *testing.T) {
 				r.sleep(2 * propagation)
 				s := r.readySender(edge, topic)
 				r.unlocked(r.routers[0].Stop)
-				for edge.router.Edge().Interior == "A" {
+				for edge.router.Inside().Agent.Status().Interior == "A" {
 					r.sleep(time.Millisecond)
 				}
 				f.offer(s, 3, 100, traits{})
@@ -175,7 +175,7 @@ func TestUplinkChange_LargeMessagesOfSeveralSenders(t *testing.T) {
 		r.sleep(2 * propagation)
 		senders := []*sender{r.readySender(edge, topic), r.readySender(edge, topic), r.readySender(edge, topic)}
 		r.unlocked(r.routers[0].Stop)
-		for edge.router.Edge().Interior == "A" {
+		for edge.router.Inside().Agent.Status().Interior == "A" {
 			r.sleep(time.Millisecond)
 		}
 		for _, s := range senders {

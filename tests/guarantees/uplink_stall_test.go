@@ -58,7 +58,7 @@ func (l sharedLine) publishFor(d time.Duration) (kept time.Duration) {
 			l.publisher.send(1)
 		}
 		l.sleep(step)
-		if kept == passed && l.edge.Edge().Interior == "A" {
+		if kept == passed && l.edge.Inside().Agent.Status().Interior == "A" {
 			kept += step
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"sluice/router/control/management"
 	"sluice/router/control/measure"
 	"sluice/router/control/tlsprofile"
-	"sluice/router/internal/base/traffic"
+	"sluice/router/forward/traffic"
 )
 
 // Package management finds these methods of its Router by type assertion, and lacks the feature if one is missing.

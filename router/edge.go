@@ -8,9 +8,9 @@ import (
 	"sluice/router/control/edge"
 	"sluice/router/control/live"
 	"sluice/router/control/logging"
-	"sluice/router/edges"
 	"sluice/router/forward"
-	"sluice/router/uplink"
+	"sluice/router/peer/edges"
+	"sluice/router/peer/uplink"
 )
 
 // joinEdge prepares an edge router for its uplinks, or an interior one for edge

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"sluice/router/control/config"
-	"sluice/router/internal/assembly/store"
+	"sluice/router/control/store"
 )
 
 // manySections returns n sections of a type, which all refer to the same entity.

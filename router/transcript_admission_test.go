@@ -9,8 +9,8 @@ import (
 	"sluice/amqp/amqptest"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/router/internal/base/quota"
-	"sluice/router/internal/operations/tap"
+	"sluice/router/forward/quota"
+	"sluice/router/peer/tap"
 )
 
 const hubYAML = `

@@ -8,7 +8,7 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
-	"sluice/router/internal/broker/transaction"
+	"sluice/router/broker/transaction"
 )
 
 func TestTranscriptAttaches(t *testing.T) {

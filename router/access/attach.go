@@ -7,7 +7,7 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/router/address"
-	"sluice/router/qd"
+	"sluice/router/wire/qd"
 )
 
 // unbounded is the lowest link limit that means "no limit".

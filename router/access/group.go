@@ -5,8 +5,8 @@ import (
 
 	"sluice/amqp"
 	"sluice/router/address"
-	"sluice/router/internal/addressing/subscription"
-	"sluice/router/qd"
+	"sluice/router/address/subscription"
+	"sluice/router/wire/qd"
 )
 
 // coordinator is the name of the target of transactions.

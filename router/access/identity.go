@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"sluice/amqp"
-	"sluice/router/qd"
+	"sluice/router/wire/qd"
 )
 
 // PeerIDs ties container-ids to users. An entry is ID or ID=USER, where ID may contain ${user} and

@@ -6,7 +6,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/router/address"
-	reservedname "sluice/router/internal/addressing/reserved"
+	reservedname "sluice/router/address/reserved"
 )
 
 const notForTenants = "not available to a tenant (a vhost with tenant: yes, or a multiTenant listener)"

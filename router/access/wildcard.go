@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"sluice/amqp"
-	"sluice/router/internal/addressing/subscription"
+	"sluice/router/address/subscription"
 )
 
 // anyWord is a random word that stands in for the words that a wildcard matches. It occurs in no rule and no user name.

@@ -5,7 +5,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/links"
-	"sluice/router/internal/forwarding/leftover"
+	"sluice/router/forward/leftover"
 )
 
 // This file decides whether an anonymous incoming link gets credit. Normally it does, regardless of the state of individual

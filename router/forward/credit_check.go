@@ -3,7 +3,7 @@ package forward
 import (
 	"fmt"
 
-	"sluice/router/internal/base/indexed"
+	"sluice/router/forward/internal/indexed"
 )
 
 // An address with many edge connections keeps sums, heaps and wake-up thresholds incrementally, so that an event does not

@@ -2,7 +2,7 @@ package forward
 
 import (
 	"sluice/links"
-	"sluice/router/internal/base/indexed"
+	"sluice/router/forward/internal/indexed"
 )
 
 // A routerIndex avoids a scan of all remote destinations of an address for each message. Of the many destinations at peer

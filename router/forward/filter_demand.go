@@ -2,8 +2,8 @@ package forward
 
 import (
 	"sluice/links"
-	"sluice/router/internal/addressing/filter"
-	"sluice/router/internal/addressing/summary"
+	"sluice/router/address/filter"
+	"sluice/router/address/summary"
 )
 
 // A filter summary lists the filters of the receivers behind a router, so that other routers need not send it messages that

@@ -3,7 +3,7 @@ package forward
 import (
 	"sluice/amqp/clock"
 	"sluice/amqp/transport"
-	"sluice/router/internal/base/fairwork"
+	"sluice/router/forward/internal/fairwork"
 )
 
 // An Evaluator runs the filter work of a router that is too costly to be done while a connection is being read. It runs that

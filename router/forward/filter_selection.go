@@ -4,7 +4,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/addressing/filter"
+	"sluice/router/address/filter"
 )
 
 // This file indexes the destinations of an address by their filters, so that the destinations for a message can be found

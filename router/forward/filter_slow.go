@@ -7,7 +7,7 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/buffers"
-	"sluice/router/internal/addressing/filter"
+	"sluice/router/address/filter"
 )
 
 // This file keeps costly filters from delaying an address indefinitely. Messages whose filters are too costly to evaluate on

@@ -3,7 +3,7 @@ package forward
 import (
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/forwarding/leftover"
+	"sluice/router/forward/leftover"
 )
 
 // An address with redelivery keeps the messages that it may have to send again until their receiver has settled them. The

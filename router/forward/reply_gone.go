@@ -6,7 +6,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/addressing/reserved"
+	"sluice/router/address/reserved"
 )
 
 // This file recognizes replies to a generated reply address (one that a router has created for a dynamic terminus) that has

@@ -7,8 +7,8 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/addressing/reserved"
-	"sluice/router/internal/forwarding/absence"
+	"sluice/router/address/reserved"
+	"sluice/router/forward/internal/absence"
 )
 
 // This file holds replies at a temporary queue until their consumer attaches. A JMS requester may create its temporary queue,

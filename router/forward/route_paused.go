@@ -3,7 +3,7 @@ package forward
 import (
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/forwarding/pending"
+	"sluice/router/forward/pending"
 )
 
 // While an address is being reconfigured it is paused, and its receivers are absent. Incoming links that have the address as

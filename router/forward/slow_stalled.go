@@ -2,7 +2,7 @@ package forward
 
 import (
 	"sluice/amqp/transport"
-	"sluice/router/internal/forwarding/leftover"
+	"sluice/router/forward/leftover"
 )
 
 // When the router runs short of memory, the cause is often a receiver that has stopped, although the waiting messages are

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"sluice/links"
-	"sluice/router/internal/base/traffic"
+	"sluice/router/forward/traffic"
 )
 
 // parties splits the message counts of an address by the kind of peer: client, broker, or the network itself. From these

@@ -15,7 +15,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"sluice/amqp"
-	"sluice/router/internal/base/lock"
+	"sluice/router/base/lock"
 )
 
 // Back-off of connectors: the first attempts follow quickly, so that a restart

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/router/internal/base/lock"
+	"sluice/router/base/lock"
 )
 
 // minDialTimeout is the minimum share of dialTimeout that each of several IP addresses gets.

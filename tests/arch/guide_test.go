@@ -12,7 +12,7 @@ import (
 )
 
 // Each link from the architecture guide to a Go file names a function, method or type that this file declares. The name
-// may begin with its package, as in [`relay.Receiver.Transfer`](../../router/relay/receiver.go).
+// may begin with its package, as in [`relay.Receiver.Transfer`](../../router/broker/relay/receiver.go).
 func TestGuideLinksNameDeclarations(t *testing.T) {
 	const page = "deploy/guide/architecture.md"
 	text, err := os.ReadFile("../../" + page)

@@ -9,7 +9,7 @@ import (
 func TestOneViewOfALink(t *testing.T) {
 	for _, f := range load(t) {
 		// jobs.go takes jobs back, which only a Sender can have.
-		inShutdown := f.dir == "router/internal/assembly/shutdown" && f.path != f.dir+"/jobs.go"
+		inShutdown := f.dir == "router/internal/shutdown" && f.path != f.dir+"/jobs.go"
 		if f.test || f.dir != "router/control/live" && !inShutdown {
 			continue
 		}

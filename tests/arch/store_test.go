@@ -13,7 +13,7 @@ import (
 
 // A section type without a table would be ignored by start-up and reload.
 func TestEveryTypeIsInTheStore(t *testing.T) {
-	types, err := os.ReadFile("../../router/internal/assembly/store/types.go")
+	types, err := os.ReadFile("../../router/control/store/types.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -71,7 +71,7 @@ func TestWaitReasonsAreListed(t *testing.T) {
 				return
 			}
 			all = append(all, stringsIn(spec)...)
-			if f.dir != live && f.dir != "router/internal/forwarding/pending" { // theirs do not change waitsFor
+			if f.dir != live && f.dir != "router/forward/pending" { // theirs do not change waitsFor
 				inStatus = append(inStatus, stringsIn(spec)...)
 			}
 		})
@@ -83,6 +83,6 @@ func TestWaitReasonsAreListed(t *testing.T) {
 }
 
 func TestStreamProblemsHaveKnownCauses(t *testing.T) {
-	worded := rowNames(t, "router/control/internal/problems", "streamProblems")
+	worded := rowNames(t, "router/control/live/internal/problems", "streamProblems")
 	wantSubset(t, worded, rowNames(t, "links", "streamCauseNames"), "is in streamProblems, but no stream waits for it")
 }

@@ -9,7 +9,7 @@ import (
 	. "sluice/amqp/amqptest"
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
-	"sluice/router/qd"
+	"sluice/router/wire/qd"
 	"sluice/tests/harness/bubble"
 )
 

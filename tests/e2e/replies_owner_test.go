@@ -10,7 +10,7 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
-	"sluice/router/qd"
+	"sluice/router/wire/qd"
 	"sluice/tests/harness/bubble"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/router/control/mesh"
-	"sluice/router/qd"
+	"sluice/router/wire/qd"
 	"sluice/tests/harness/bubble"
 )
 

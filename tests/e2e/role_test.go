@@ -8,7 +8,7 @@ import (
 	. "sluice/amqp/amqptest"
 	"sluice/amqp/frames"
 	"sluice/router/control/config"
-	"sluice/router/qd"
+	"sluice/router/wire/qd"
 	"sluice/tests/harness/bubble"
 )
 

@@ -13,7 +13,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
-	"sluice/router/qd"
+	"sluice/router/wire/qd"
 	"sluice/tests/harness/bubble"
 	rawclient "sluice/tests/raw"
 )

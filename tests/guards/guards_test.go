@@ -12,7 +12,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/router/control/mesh"
-	"sluice/router/qd"
+	"sluice/router/wire/qd"
 	"sluice/tests/harness/slow"
 )
 

@@ -14,9 +14,9 @@ var (
 	// Handshake is the PROXY protocol, a WebSocket tunnel and TLS, on an accepted socket.
 	Handshake = Scope{"router/listen", "router/listen/websocket", "router/control/tlsprofile", "amqp/driver"}
 	// Login is the SASL exchange, and decoding the peer's open.
-	Login = slices.Concat(codecs, Scope{"amqp/transport", "amqp/sasl", "router/internal/assembly/login", "router/control/oauth"})
+	Login = slices.Concat(codecs, Scope{"amqp/transport", "amqp/sasl", "router/control/login", "router/control/oauth"})
 	// Filter is parsing a filter.
-	Filter = slices.Concat(codecs, Scope{"router/internal/addressing/filter"})
+	Filter = slices.Concat(codecs, Scope{"router/address/filter"})
 	// Query is decoding a management request, and answering one that changes nothing. It does not cover collecting
 	// the data, which takes the locks of connections and addresses.
 	Query = slices.Concat(codecs, Scope{"router/control/management", "router/control/schema", "router/control/measure"})

@@ -29,7 +29,7 @@ const (
 )
 
 // A reattachment takes all routers through the steps of the operation REATTACH, which
-// router/internal/operations/reattach describes.
+// router/forward/reattach describes.
 type reattachment struct {
 	*managing
 	nodes   []*management.Node

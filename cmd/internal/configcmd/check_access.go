@@ -13,10 +13,10 @@ import (
 	"sluice/cmd/internal/command"
 	"sluice/router/access"
 	"sluice/router/address"
-	"sluice/router/admission"
 	"sluice/router/control/config"
 	"sluice/router/control/policy"
 	"sluice/router/control/treatment"
+	"sluice/router/peer/admission"
 )
 
 func accessFlags() []cli.Flag {

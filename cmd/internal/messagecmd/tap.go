@@ -17,7 +17,7 @@ import (
 	"sluice/router/address"
 )
 
-// Package router/internal/operations/tap defines the protocol of taps.
+// Package router/peer/tap defines the protocol of taps.
 const (
 	tapSource     = "_local/" + address.Protocol + "/tap"
 	tapCapability = "sluice.tap"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"sluice/router/containers"
+	"sluice/router/broker/containers"
 )
 
 // A state is how far a link has come. This is what follows; a test walks through it:

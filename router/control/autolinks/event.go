@@ -1,6 +1,6 @@
 package autolinks
 
-import "sluice/router/containers"
+import "sluice/router/broker/containers"
 
 // A Pair is an auto-link, by the number of its entity, at a container, by that of the
 // connection. It has one link.

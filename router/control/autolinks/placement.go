@@ -3,7 +3,7 @@ package autolinks
 import (
 	"slices"
 
-	"sluice/router/internal/broker/pool"
+	"sluice/router/broker/pool"
 )
 
 // place assigns each job the connection that it runs on, and returns the jobs that can run now. An attach waits in

@@ -9,7 +9,7 @@ import (
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/control/config"
-	"sluice/router/qd"
+	"sluice/router/wire/qd"
 )
 
 // For a link without capabilities, Artemis creates a missing address as a multicast one, which accepts messages and

@@ -7,7 +7,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/router/address"
-	"sluice/router/containers"
+	"sluice/router/broker/containers"
 	"sluice/router/control/config"
 )
 

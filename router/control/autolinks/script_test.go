@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"sluice/router/containers"
+	"sluice/router/broker/containers"
 )
 
 var update = flag.Bool("update", false, "rewrite what scripts expect")

@@ -7,7 +7,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/router/control/config"
-	"sluice/router/qd"
+	"sluice/router/wire/qd"
 )
 
 // durabilities are the values of terminus-durability (§3.5.5).

@@ -10,7 +10,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/admission"
+	"sluice/router/peer/admission"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"sluice/router/address"
-	"sluice/router/internal/addressing/reserved"
+	"sluice/router/address/reserved"
 )
 
 // AutoLink is an autoLink entity: a link that the router attaches to containers by itself.

@@ -3,7 +3,7 @@ package config
 import (
 	"cmp"
 
-	"sluice/router/topic"
+	"sluice/router/address/topic"
 )
 
 // Exchange is an exchange entity: an address whose messages go to others by their subject.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"sluice/router/address"
-	"sluice/router/internal/addressing/reserved"
+	"sluice/router/address/reserved"
 )
 
 // LinkRoute is a linkRoute entity.

@@ -6,9 +6,9 @@ import (
 	"net"
 	"net/netip"
 
+	"sluice/router/base/platform"
 	"sluice/router/control/hosts"
 	"sluice/router/control/logging"
-	"sluice/router/internal/base/platform"
 )
 
 // What these find out holds for this machine, and now; see Options.Probe. It is a warning: the file may be meant for another

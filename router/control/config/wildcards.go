@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"sluice/router/address"
-	foreign "sluice/router/internal/addressing/spelling"
+	foreign "sluice/router/address/spelling"
 )
 
 // patternAttributes maps the attributes of a group that list names to the corresponding attributes that list patterns.

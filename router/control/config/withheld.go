@@ -3,7 +3,7 @@ package config
 import (
 	"errors"
 
-	"sluice/router/internal/base/platform"
+	"sluice/router/base/platform"
 )
 
 const withheldText = `managementFileAccess withholds the details; run "sluice check" on the router's machine, or ` + platform.ReloadRemedy + ` and read its log`

@@ -11,13 +11,13 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/router/address"
+	"sluice/router/address/subscription"
+	"sluice/router/base/lock"
 	"sluice/router/control/logging"
 	"sluice/router/forward"
-	"sluice/router/internal/addressing/subscription"
-	"sluice/router/internal/base/lock"
-	"sluice/router/internal/base/quota"
-	"sluice/router/internal/operations/reattach"
-	"sluice/router/uplink"
+	"sluice/router/forward/quota"
+	"sluice/router/forward/reattach"
+	"sluice/router/peer/uplink"
 )
 
 // An Agent runs the Engine of an edge router. It is the uplink.Control of the

@@ -15,10 +15,10 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/transport"
 	"sluice/router/address"
-	"sluice/router/admission"
 	"sluice/router/forward"
-	"sluice/router/table"
-	"sluice/router/uplink"
+	"sluice/router/forward/table"
+	"sluice/router/peer/admission"
+	"sluice/router/peer/uplink"
 )
 
 func equal[T any](t *testing.T, what string, got, want T) {

@@ -3,7 +3,7 @@ package edge
 import (
 	"time"
 
-	"sluice/router/uplink"
+	"sluice/router/peer/uplink"
 )
 
 // A backoff delays the next attach of a proxy (a link on the uplink that stands in for local clients) that was refused or

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"sluice/router/uplink"
+	"sluice/router/peer/uplink"
 )
 
 // An Engine decides which uplink is used and which proxies it has. It is

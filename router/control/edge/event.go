@@ -1,6 +1,6 @@
 package edge
 
-import "sluice/router/uplink"
+import "sluice/router/peer/uplink"
 
 // An Event is news for an Engine. Uplinks are named by their connections.
 type Event interface{ event() }

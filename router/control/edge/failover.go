@@ -7,7 +7,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
-	"sluice/router/uplink"
+	"sluice/router/peer/uplink"
 )
 
 // A silent uplink is given up only for a standby that is known to work. Otherwise it stays until its idle timeout, and

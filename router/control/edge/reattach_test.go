@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"sluice/amqp"
-	"sluice/router/internal/operations/reattach"
+	"sluice/router/forward/reattach"
 )
 
 // The agent attaches a link again without a backoff only if a change of settings has detached it.

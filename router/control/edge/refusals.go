@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sluice/amqp"
-	"sluice/router/uplink"
+	"sluice/router/peer/uplink"
 )
 
 // A Refusal is a proxy that clients need and the interior router does not allow.

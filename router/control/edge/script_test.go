@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"sluice/router/uplink"
+	"sluice/router/peer/uplink"
 )
 
 var update = flag.Bool("update", false, "rewrite what scripts expect")

@@ -14,10 +14,10 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/broker/routes"
 	"sluice/router/control/service"
-	"sluice/router/qd"
-	"sluice/router/routes"
-	"sluice/router/table"
+	"sluice/router/forward/table"
+	"sluice/router/wire/qd"
 )
 
 const (

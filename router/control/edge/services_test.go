@@ -9,9 +9,9 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/router/address"
+	"sluice/router/broker/routes"
 	"sluice/router/forward"
-	"sluice/router/routes"
-	"sluice/router/table"
+	"sluice/router/forward/table"
 )
 
 func services() *Services {

@@ -10,7 +10,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/buffers"
-	"sluice/router/uplink"
+	"sluice/router/peer/uplink"
 )
 
 // noSocket is the handler and the owner of a connection that has no socket.

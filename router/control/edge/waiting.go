@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"sluice/router/uplink"
+	"sluice/router/peer/uplink"
 )
 
 // Proxies that the interior router has refused because of a limit ("no room") wait in one queue. A few of them are retried

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"sluice/router/uplink"
+	"sluice/router/peer/uplink"
 )
 
 // The table of roomState, with an interior router that has room for some keys only.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"sluice/router/control/enroll/internal/overlay"
 	"sluice/router/control/files"
-	"sluice/router/control/internal/overlay"
 )
 
 func wantSame[T any](t *testing.T, got, want T) {

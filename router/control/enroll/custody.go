@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"sluice/router/control/internal/overlay"
+	"sluice/router/control/enroll/internal/overlay"
 )
 
 // The CA moves to another site in three steps. First, its files are staged at the new site. Then a CRL that names that site

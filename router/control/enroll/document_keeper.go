@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"sluice/router/control/enroll/internal/overlay"
 	"sluice/router/control/files"
 	"sluice/router/control/internal/filewatch"
-	"sluice/router/control/internal/overlay"
 	"sluice/router/control/logging"
 )
 

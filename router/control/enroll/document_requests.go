@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"sluice/router/control/internal/overlay"
+	"sluice/router/control/enroll/internal/overlay"
 	"sluice/router/control/measure"
 )
 

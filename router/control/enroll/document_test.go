@@ -13,7 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"sluice/router/control/internal/overlay"
+	"sluice/router/control/enroll/internal/overlay"
 )
 
 func publishText(d Dir, text, verifiers string) *Document {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"syscall"
 
+	"sluice/router/base/platform"
 	"sluice/router/control/files"
-	"sluice/router/internal/base/platform"
 )
 
 // Warnings says what is wrong with the permissions of d, if it exists, with a remedy for each.

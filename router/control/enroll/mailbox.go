@@ -12,10 +12,10 @@ import (
 	"sync"
 	"time"
 
+	"sluice/router/base/platform"
+	"sluice/router/control/enroll/internal/overlay"
 	"sluice/router/control/files"
-	"sluice/router/control/internal/overlay"
 	"sluice/router/control/measure"
-	"sluice/router/internal/base/platform"
 )
 
 // A command sends requests to its router through files, as it does for everything else. That needs no port and no AMQP

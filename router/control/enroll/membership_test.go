@@ -16,7 +16,7 @@ import (
 	"github.com/rs/zerolog"
 	"software.sslmate.com/src/go-pkcs12"
 
-	"sluice/router/control/internal/overlay"
+	"sluice/router/control/enroll/internal/overlay"
 )
 
 func TestMembershipByTheCRL(t *testing.T) {

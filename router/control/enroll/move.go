@@ -14,8 +14,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/router/control/enroll/internal/overlay"
 	"sluice/router/control/files"
-	"sluice/router/control/internal/overlay"
 )
 
 // The sites that relay a move of the CA can neither read nor replace the CA's files. The new site offers a key for this one

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"sluice/router/control/internal/overlay"
+	"sluice/router/control/enroll/internal/overlay"
 )
 
 // Sites report to the CA the state that it has lost: a CRL that the CA's own does not cover, and certificates that no CRL

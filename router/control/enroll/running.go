@@ -6,7 +6,7 @@ import (
 	"os"
 	"syscall"
 
-	"sluice/router/internal/base/platform"
+	"sluice/router/base/platform"
 )
 
 // lockShared takes a shared lock on a file. It returns the function that unlocks it, or nil if it has failed. The lock is

@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"sluice/router/control/internal/overlay"
+	"sluice/router/control/enroll/internal/overlay"
 )
 
 func TestParseAddress_Parts(t *testing.T) {

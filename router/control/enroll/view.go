@@ -1,6 +1,6 @@
 package enroll
 
-import "sluice/router/control/internal/overlay"
+import "sluice/router/control/enroll/internal/overlay"
 
 func (m *Member) isCA() bool { return m.lead().holder == m.name() && m.dir.Has(registryFile) }
 

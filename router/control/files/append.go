@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"sluice/router/base/platform"
 	"sluice/router/control/internal/meshdir"
-	"sluice/router/internal/base/platform"
 )
 
 // Append opens a log file, which is made if it is not there. Opening does not wait,

@@ -3,7 +3,7 @@ package files
 import (
 	"os"
 
-	"sluice/router/internal/base/platform"
+	"sluice/router/base/platform"
 )
 
 // Lock waits for an exclusive lock on a directory or file. The end of the process unlocks it, too. On Windows, the lock of a

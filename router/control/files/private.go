@@ -4,7 +4,7 @@ import (
 	"io/fs"
 	"os"
 
-	"sluice/router/internal/base/platform"
+	"sluice/router/base/platform"
 )
 
 // On Windows, a mode without bits for the group and for others stands for an access control list that admits only the file's

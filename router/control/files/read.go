@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"sluice/router/base/platform"
 	"sluice/router/control/internal/meshdir"
-	"sluice/router/internal/base/platform"
 )
 
 // Sizes of the longest files that are read, in bytes.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"sluice/router/internal/base/platform"
+	"sluice/router/base/platform"
 )
 
 // Replace gives a file a new content, all at once: whoever reads it gets the old one or the

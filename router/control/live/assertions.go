@@ -1,6 +1,6 @@
 package live
 
-import "sluice/router/control/internal/trace"
+import "sluice/router/control/management/trace"
 
 // Package management finds this method by type assertion (tracer).
 var _ interface {

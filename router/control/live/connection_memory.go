@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"sluice/router/control/internal/problems"
-	"sluice/router/control/internal/refusals"
+	"sluice/router/control/live/internal/problems"
+	"sluice/router/control/live/internal/refusals"
 	"sluice/router/control/measure"
 )
 

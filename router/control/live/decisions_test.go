@@ -11,11 +11,11 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/links"
+	"sluice/router/address/subscription"
 	"sluice/router/control/config"
-	"sluice/router/control/internal/failures"
-	"sluice/router/control/internal/problems"
+	"sluice/router/control/live/internal/failures"
+	"sluice/router/control/live/internal/problems"
 	"sluice/router/control/mesh"
-	"sluice/router/internal/addressing/subscription"
 )
 
 func second(n int) time.Time { return time.Unix(1_800_000_000+int64(n), 0) }

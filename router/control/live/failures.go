@@ -7,8 +7,8 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/control/config"
-	"sluice/router/control/internal/failures"
-	"sluice/router/control/internal/problems"
+	"sluice/router/control/live/internal/failures"
+	"sluice/router/control/live/internal/problems"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/control/config"
-	"sluice/router/control/internal/problems"
+	"sluice/router/control/live/internal/problems"
 	"sluice/router/forward"
 )
 

@@ -10,7 +10,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/router/control/config"
-	"sluice/router/control/internal/problems"
+	"sluice/router/control/live/internal/problems"
 	"sluice/router/control/mesh"
 )
 

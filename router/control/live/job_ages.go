@@ -6,7 +6,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/forward"
-	"sluice/router/internal/base/traffic"
+	"sluice/router/forward/traffic"
 )
 
 // addSentJobs includes the jobs that have been sent to a worker or to another router in the age of each queue's oldest job.

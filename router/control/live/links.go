@@ -10,9 +10,9 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/control/internal/problems"
+	"sluice/router/control/live/internal/problems"
 	"sluice/router/forward"
-	"sluice/router/internal/forwarding/pending"
+	"sluice/router/forward/pending"
 )
 
 const (

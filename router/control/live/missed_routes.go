@@ -7,9 +7,9 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/router/address"
+	"sluice/router/broker/routes"
 	"sluice/router/control/config"
-	"sluice/router/control/internal/problems"
-	"sluice/router/routes"
+	"sluice/router/control/live/internal/problems"
 )
 
 // Artemis calls one queue of an address ADDRESS::QUEUE. To a link route that name is one word, so its receivers miss the route

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"sluice/links"
-	"sluice/router/admission"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
+	"sluice/router/peer/admission"
 )
 
 // past is what connections have carried that have ended, so that nothing that is

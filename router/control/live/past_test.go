@@ -12,8 +12,8 @@ import (
 	"sluice/amqp/driver"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/admission"
 	"sluice/router/control/config"
+	"sluice/router/peer/admission"
 )
 
 // A gonePeer has gone, and has carried something.

@@ -3,7 +3,7 @@ package live
 import (
 	"time"
 
-	"sluice/router/control/internal/refusals"
+	"sluice/router/control/live/internal/refusals"
 	"sluice/router/control/measure"
 )
 

@@ -3,7 +3,7 @@ package live
 import (
 	"time"
 
-	"sluice/router/control/internal/problems"
+	"sluice/router/control/live/internal/problems"
 )
 
 // Reloaded notes the result of a reload. A failure is a problem until a reload succeeds.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"sluice/router/address"
-	"sluice/router/control/internal/problems"
+	"sluice/router/control/live/internal/problems"
 )
 
 // trackSites adds the sites of "sluice mesh" to the snapshot, noting which of them are reachable and since when the others

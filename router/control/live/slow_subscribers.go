@@ -9,7 +9,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/control/config"
-	"sluice/router/control/internal/problems"
+	"sluice/router/control/live/internal/problems"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"sluice/links"
-	"sluice/router/control/internal/problems"
+	"sluice/router/control/live/internal/problems"
 	"sluice/router/control/logging"
 	"sluice/router/forward"
 )

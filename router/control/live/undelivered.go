@@ -1,7 +1,7 @@
 package live
 
 import (
-	"sluice/router/control/internal/problems"
+	"sluice/router/control/live/internal/problems"
 	"sluice/router/forward"
 )
 

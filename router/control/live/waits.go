@@ -10,10 +10,10 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/control/config"
-	"sluice/router/control/internal/problems"
+	"sluice/router/control/live/internal/problems"
 	"sluice/router/forward"
-	"sluice/router/internal/base/traffic"
-	"sluice/router/internal/forwarding/pending"
+	"sluice/router/forward/pending"
+	"sluice/router/forward/traffic"
 )
 
 // The values of the management attribute waitsFor, which is coarser than waitReason.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"sluice/router/control/config"
-	"sluice/router/control/internal/trace"
+	"sluice/router/control/management/trace"
 	"sluice/router/control/policy"
 )
 

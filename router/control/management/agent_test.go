@@ -20,10 +20,10 @@ import (
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/admission"
 	"sluice/router/control/service"
 	"sluice/router/forward"
-	"sluice/router/table"
+	"sluice/router/forward/table"
+	"sluice/router/peer/admission"
 	"sluice/tests/harness/slow"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sluice/amqp/clock"
 	"sluice/amqp/encoding"
 	"sluice/links"
-	"sluice/router/internal/base/traffic"
+	"sluice/router/forward/traffic"
 )
 
 func (d *Desk) trafficKind() *kind {

@@ -13,7 +13,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/address"
 	"sluice/router/control/service"
-	"sluice/router/internal/base/wire"
+	"sluice/router/wire"
 )
 
 // The log names the user who has made a change. Nothing in a request proves that user: the client chooses user-id and

@@ -11,7 +11,7 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/buffers"
-	"sluice/router/internal/base/traffic"
+	"sluice/router/forward/traffic"
 )
 
 // crowded is a router with many addresses, which counts how often they are listed.

@@ -14,7 +14,7 @@ import (
 	"sluice/router/access"
 	"sluice/router/address"
 	"sluice/router/control/config"
-	"sluice/router/control/internal/trace"
+	"sluice/router/control/management/trace"
 	"sluice/router/control/policy"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"sluice/amqp/encoding"
 	"sluice/links"
-	"sluice/router/internal/base/traffic"
+	"sluice/router/forward/traffic"
 )
 
 // readingsLifetime is longer than the console's slowest poll.

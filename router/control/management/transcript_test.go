@@ -28,7 +28,7 @@ import (
 	"sluice/router/control/oauth"
 	"sluice/router/control/policy"
 	"sluice/router/control/tlsprofile"
-	"sluice/router/internal/base/traffic"
+	"sluice/router/forward/traffic"
 )
 
 // A transcript records requests to a desk and their answers.

@@ -3,7 +3,7 @@ package measure
 import (
 	"time"
 
-	"sluice/router/admission"
+	"sluice/router/peer/admission"
 )
 
 // Mesh is what a router measures of the others, at one moment.

@@ -3,7 +3,7 @@ package measure
 import (
 	"regexp"
 
-	"sluice/router/admission"
+	"sluice/router/peer/admission"
 )
 
 // An Address is what one address measures.

@@ -1,6 +1,6 @@
 package measure
 
-import "sluice/router/internal/addressing/subscription"
+import "sluice/router/address/subscription"
 
 // A Subscription is a shared subscription, or one local receiver that has a
 // filter or receives from a topic or wildcard.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/router/internal/base/quota"
+	"sluice/router/forward/quota"
 )
 
 // Config says who the router is and how it behaves. A zero field other than ID and Instance has the default named there.

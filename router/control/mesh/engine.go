@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/router/internal/base/quota"
+	"sluice/router/forward/quota"
 )
 
 // Engine is one router's part in the routing protocol. It has no goroutine, clock or socket: events and the time go in,

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/router/internal/base/quota"
+	"sluice/router/forward/quota"
 )
 
 // SetBudget makes the engine also limit the memory for the addresses of other routers. It is called before the first event.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"sluice/buffers"
-	"sluice/router/control/internal/omitted"
-	"sluice/router/internal/base/quota"
+	"sluice/router/control/mesh/omitted"
+	"sluice/router/forward/quota"
 )
 
 // newBudgeted returns an engine that knows B and C, and has little memory for their addresses.

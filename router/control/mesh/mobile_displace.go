@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"sluice/router/internal/base/quota"
+	"sluice/router/forward/quota"
 )
 
 // A key for which there is no memory may displace other keys, which are then left out like any key that did not fit. It

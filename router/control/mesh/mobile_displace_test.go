@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"sluice/buffers"
-	"sluice/router/control/internal/omitted"
-	"sluice/router/internal/base/quota"
+	"sluice/router/control/mesh/omitted"
+	"sluice/router/forward/quota"
 )
 
 // A crowdedLine is a limitedLine whose router B has memory for some hundred addresses.

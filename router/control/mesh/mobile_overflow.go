@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"sluice/router/control/internal/omitted"
+	"sluice/router/control/mesh/omitted"
 )
 
 // Keys beyond a limit are left out only until there is room. Local keys wait in a queue. Remote keys are only counted, since

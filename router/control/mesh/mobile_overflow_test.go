@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"sluice/router/control/internal/omitted"
+	"sluice/router/control/mesh/omitted"
 )
 
 // limitedLine is the line A - B - C at rest.

@@ -10,11 +10,11 @@ import (
 
 	"sluice/amqp"
 	"sluice/router/address"
+	linkroutes "sluice/router/broker/routes"
 	"sluice/router/control/mesh"
-	"sluice/router/exchange"
 	"sluice/router/forward"
-	linkroutes "sluice/router/routes"
-	"sluice/router/table"
+	"sluice/router/forward/exchange"
+	"sluice/router/forward/table"
 	"sluice/tests/harness/slow"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sluice/amqp/clock"
 	"sluice/router/address"
 	"sluice/router/control/mesh"
-	"sluice/router/internal/forwarding/election"
+	"sluice/router/forward/election"
 )
 
 // announceCandidacy is the callback for election.Board.Announce. It starts or stops announcing a candidacy (a router's

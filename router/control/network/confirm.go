@@ -10,7 +10,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/mesh"
 	"sluice/router/forward"
-	"sluice/router/internal/base/wire"
+	"sluice/router/wire"
 )
 
 // A client's messages wait until its new subscriptions are in force at every router that the messages reach

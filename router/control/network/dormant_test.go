@@ -11,7 +11,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/mesh"
 	"sluice/router/forward"
-	"sluice/router/internal/base/quota"
+	"sluice/router/forward/quota"
 )
 
 func mobile(text string) address.Address {

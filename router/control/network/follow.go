@@ -8,7 +8,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/control/mesh"
-	"sluice/router/trunk"
+	"sluice/router/peer/trunk"
 )
 
 // follow takes new paths over: for the data plane at once, for each address as

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/router/control/internal/omitted"
 	"sluice/router/control/mesh"
-	"sluice/router/internal/base/quota"
+	"sluice/router/control/mesh/omitted"
+	"sluice/router/forward/quota"
 )
 
 // Large routing messages are charged to quota.Routing by the capacity of their buffers, from their first frame until they

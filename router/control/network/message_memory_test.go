@@ -12,11 +12,11 @@ import (
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/control/internal/omitted"
+	"sluice/router/address/subscription"
 	"sluice/router/control/mesh"
+	"sluice/router/control/mesh/omitted"
 	"sluice/router/forward"
-	"sluice/router/internal/addressing/subscription"
-	"sluice/router/trunk"
+	"sluice/router/peer/trunk"
 )
 
 // addressList returns a message to router B with that many keys of 100 bytes.

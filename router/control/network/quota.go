@@ -5,9 +5,9 @@ import (
 
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/base/quota"
-	"sluice/router/internal/base/wire"
-	"sluice/router/table"
+	"sluice/router/forward/quota"
+	"sluice/router/forward/table"
+	"sluice/router/wire"
 )
 
 // SetLedger gives the ledger the limits of announcements, and has it charge the addresses of other routers. It is called

@@ -6,9 +6,9 @@ import (
 
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/address/reserved"
 	"sluice/router/control/mesh"
 	"sluice/router/forward"
-	"sluice/router/internal/addressing/reserved"
 )
 
 // reach is a remote address: which routers have it, and what the address here has

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"sluice/router/control/internal/omitted"
 	"sluice/router/control/mesh"
-	"sluice/router/trunk"
+	"sluice/router/control/mesh/omitted"
+	"sluice/router/peer/trunk"
 )
 
 // Status is what management shows of the network. It does not change.

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"sluice/router/address"
-	"sluice/router/control/internal/omitted"
+	"sluice/router/address/subscription"
+	"sluice/router/address/summary"
 	"sluice/router/control/mesh"
+	"sluice/router/control/mesh/omitted"
 	"sluice/router/forward"
-	"sluice/router/internal/addressing/subscription"
-	"sluice/router/internal/addressing/summary"
-	"sluice/router/internal/base/quota"
-	"sluice/router/internal/base/wire"
+	"sluice/router/forward/quota"
+	"sluice/router/wire"
 )
 
 // While all its receivers of a multicast address have filters, a router announces a summary of these filters as mobile keys

@@ -9,10 +9,10 @@ import (
 	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
-	"sluice/router/admission"
 	"sluice/router/control/mesh"
-	"sluice/router/qd"
-	"sluice/router/trunk"
+	"sluice/router/peer/admission"
+	"sluice/router/peer/trunk"
+	"sluice/router/wire/qd"
 )
 
 // A deafTrunk is a real trunk without a socket. Its peer sends routing messages, but reads none, so they stay queued.

@@ -23,10 +23,10 @@ import (
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/admission"
 	"sluice/router/control/service"
 	"sluice/router/forward"
-	"sluice/router/table"
+	"sluice/router/forward/table"
+	"sluice/router/peer/admission"
 )
 
 // A router is what of a router the clients of this test need.

@@ -8,7 +8,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/forward"
-	"sluice/router/table"
+	"sluice/router/forward/table"
 )
 
 func start() *Topics {

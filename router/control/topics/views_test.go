@@ -8,7 +8,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/control/management"
-	"sluice/router/internal/forwarding/preview"
+	"sluice/router/forward/preview"
 )
 
 func equal[T any](t *testing.T, what string, got, want T) {

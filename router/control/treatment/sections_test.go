@@ -9,11 +9,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"sluice/router/address"
+	"sluice/router/address/subscription"
 	"sluice/router/control/config"
+	"sluice/router/control/store"
 	"sluice/router/forward"
-	"sluice/router/internal/addressing/subscription"
-	"sluice/router/internal/assembly/store"
-	"sluice/router/internal/operations/drift"
+	"sluice/router/peer/drift"
 )
 
 func TestRules_FollowTheFiles(t *testing.T) {

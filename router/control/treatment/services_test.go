@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"sluice/router/qd"
+	"sluice/router/wire/qd"
 )
 
 // Settings for users' addresses do not apply to the services that edge routers use.

@@ -8,8 +8,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"sluice/router/admission"
 	"sluice/router/control/measure"
+	"sluice/router/peer/admission"
 )
 
 // scrape reads the series of a snapshot that begin with a prefix.

@@ -15,9 +15,9 @@ import (
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/admission"
 	"sluice/router/forward"
-	"sluice/router/table"
+	"sluice/router/forward/table"
+	"sluice/router/peer/admission"
 )
 
 // end is a connection of a router without driver and socket: whoever measures

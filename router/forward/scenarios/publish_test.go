@@ -9,10 +9,10 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/router/address"
-	"sluice/router/admission"
+	"sluice/router/address/subscription"
 	"sluice/router/forward"
-	"sluice/router/internal/addressing/subscription"
-	"sluice/router/table"
+	"sluice/router/forward/table"
+	"sluice/router/peer/admission"
 )
 
 // newTopicRouter returns a router at which every address is a topic.

@@ -12,8 +12,8 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/admission"
 	"sluice/router/forward"
+	"sluice/router/peer/admission"
 )
 
 // A worker is a receiver, and what a test knows of it.

@@ -11,8 +11,8 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/credit"
 	"sluice/router/forward"
+	"sluice/router/forward/credit"
 )
 
 // partner is another sluice router, as far as one address has to do with it.

@@ -8,7 +8,7 @@ import (
 	"github.com/coder/websocket"
 
 	"sluice/buffers"
-	"sluice/router/internal/base/lock"
+	"sluice/router/base/lock"
 )
 
 // A Conn is the byte stream of a WebSocket. Like those of any net.Conn, its

@@ -18,12 +18,12 @@ import (
 	"sluice/links"
 	"sluice/router"
 	"sluice/router/address"
+	"sluice/router/broker/relay"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
 	"sluice/router/control/oauth/oauthtest"
-	"sluice/router/credit"
 	"sluice/router/forward"
-	"sluice/router/relay"
+	"sluice/router/forward/credit"
 )
 
 // Options are configuration. What is zero is as in Limits and Address.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"sluice/router/control/enroll"
-	"sluice/router/control/internal/overlay"
+	"sluice/router/control/enroll/internal/overlay"
 )
 
 func TestRestoreDoesNotReviveARevokedToken(t *testing.T) {

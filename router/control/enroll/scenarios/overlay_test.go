@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"sluice/router/control/enroll"
-	"sluice/router/control/internal/overlay"
+	"sluice/router/control/enroll/internal/overlay"
 )
 
 func TestJoinAndRenewalAgainstTheDiallingDirection(t *testing.T) {

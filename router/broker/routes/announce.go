@@ -1,0 +1,45 @@
+package routes
+
+import (
+	"slices"
+
+	"sluice/router/address"
+	"sluice/router/broker/containers"
+)
+
+// A patternAuthorizer is a containers.Authorizer that can judge a whole route.
+type patternAuthorizer interface {
+	MayServe(peerSends bool, route address.Pattern) bool
+}
+
+// announce notifies other routers when a pattern gains its first destination at this router, or loses its last. A container
+// does not count if the policy bars it from the whole pattern, since it would draw links away from routers whose containers
+// may serve the pattern. It is called under the table's lock.
+func (t *Table) announce(d Direction, pattern address.Pattern, p *place) {
+	served := slices.ContainsFunc(p.here, func(o destination) bool {
+		a, ok := o.access.(patternAuthorizer)
+		return !ok || a.MayServe(d == Out, pattern)
+	})
+	if served == p.announced {
+		return
+	}
+	p.announced = served
+	if t.Announce != nil {
+		t.Announce(p.key, served)
+	}
+}
+
+// Review brings the announcements up to date after the rights of a container have changed.
+func (t *Table) Review(access containers.Authorizer) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for d := range t.trees {
+		t.trees[d].All(func(pattern address.Pattern, p *place) bool {
+			if slices.ContainsFunc(p.here, func(o destination) bool { return o.access == access }) {
+				t.announce(Direction(d), pattern, p)
+				t.noteCoordinator(p)
+			}
+			return true
+		})
+	}
+}

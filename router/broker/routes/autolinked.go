@@ -1,0 +1,205 @@
+package routes
+
+import (
+	"net/url"
+	"strings"
+	"time"
+
+	"sluice/router/wire"
+)
+
+// An address with an out auto-link is a queue even without an address section in the configuration, so JMS publishers have
+// to wait for its broker, at every router. Routers announce such an address as the key of a link route that no client uses,
+// because older interior routers pass such keys on:
+//
+//	C$autolink-ADDRESS
+//	C$autolink-TENANT/   any address of that tenant may have one: an older edge router does not announce its auto-links
+//	C$autolink-          any address may
+//
+// An interior router announces its own auto-links and those of its edge routers to other interior routers. To its edge
+// routers it announces all auto-links that it knows of. Each announcement is recorded as a claim (claims.go).
+
+// anyAddress is the address text of the key C$autolink-, which stands for every address.
+const anyAddress = ""
+
+// announceTimeout is how long a reachable router may take to say that it announces its auto-links. After that it counts as
+// an older router.
+const announceTimeout = 3 * time.Second
+
+// autoLinkKey returns the key that announces an auto-link for an address. It escapes separators and wildcards.
+func autoLinkKey(text string) string {
+	return wire.KeyAutoLink + strings.ReplaceAll(url.QueryEscape(text), ".", "%2E")
+}
+
+func parseAutoLinkKey(key string) (text string, is bool) {
+	token, is := strings.CutPrefix(key, wire.KeyAutoLink)
+	text, err := url.QueryUnescape(token)
+	return text, is && err == nil
+}
+
+// standsForMany reports whether the text of a key stands for all addresses, or all of a tenant, instead of a single one.
+func standsForMany(text string) bool { return text == anyAddress || strings.HasSuffix(text, "/") }
+
+// AutoLinked reports whether an address has an out auto-link at any router, or may have one at an older router. It takes no lock.
+func (t *Table) AutoLinked(text string) bool { return t.autoLinks.has(text) || t.HasOlderRouters(text) }
+
+// HasOlderRouters reports whether a router of an earlier release, or Qpid Dispatch, may serve an address. It takes no lock.
+func (t *Table) HasOlderRouters(text string) bool {
+	tenant := text[:strings.IndexByte(text, '/')+1]
+	return t.autoLinks.has(anyAddress) || t.autoLinks.has(tenant)
+}
+
+// SetAutoLinked notes that an address has got its first out auto-link at this router, or has lost the last.
+func (t *Table) SetAutoLinked(text string, has bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.setClaim(claimant{kind: thisRouter}, text, has)
+}
+
+// SetTellsAutoLinks records whether another interior router announces its auto-links.
+func (t *Table) SetTellsAutoLinks(router string, does bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.autoLinks.telling, router)
+	if does {
+		put(&t.autoLinks.telling, router, struct{}{})
+		t.setClaim(claimant{olderRouter, router}, anyAddress, false)
+	}
+}
+
+// findOlderRouters records a claim on anyAddress for each interior router that has been reachable for announceTimeout
+// without saying that it announces its auto-links. It puts that claim in doubt when the router becomes unreachable. It is
+// called under the table's lock.
+func (t *Table) findOlderRouters(now time.Time) {
+	before := t.autoLinks.silentSince
+	t.autoLinks.silentSince = nil
+	for router, ways := range t.ways {
+		if _, tells := t.autoLinks.telling[router]; tells || len(ways) == 0 {
+			continue
+		}
+		since, known := before[router]
+		if !known {
+			since = now
+		}
+		put(&t.autoLinks.silentSince, router, since)
+		if now.Sub(since) >= announceTimeout {
+			t.setClaim(claimant{olderRouter, router}, anyAddress, true)
+		}
+	}
+	for router := range before {
+		if _, still := t.autoLinks.silentSince[router]; !still {
+			t.autoLinks.doubt(claimant{olderRouter, router}, anyAddress)
+		}
+	}
+}
+
+// learnAutoLink records an announcement or a withdrawal by an interior router. A withdrawal only puts the claim in doubt,
+// because it may just mean that the router is unreachable.
+func (t *Table) learnAutoLink(text, router string, has bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if by := (claimant{interiorRouter, router}); has {
+		t.setClaim(by, text, true)
+	} else {
+		t.autoLinks.doubt(by, text)
+	}
+}
+
+// SetOlderUplink records that the interior router of this edge router does not announce auto-links, so that any address may
+// have one. It is called after ResetBeyond.
+func (t *Table) SetOlderUplink() { t.LearnBeyond(autoLinkKey(anyAddress), true) }
+
+// An autoLinkWatcher announces auto-links to the router at the other end of an edge connection.
+type autoLinkWatcher struct {
+	tenant string // the tenant's prefix, which is removed from the addresses that the router gets
+	notify func(key string, has bool)
+}
+
+func (w *autoLinkWatcher) tell(text string, has bool) {
+	if short, ours := strings.CutPrefix(text, w.tenant); ours || text == anyAddress {
+		w.notify(autoLinkKey(short), has)
+	}
+}
+
+// WatchAutoLinks calls notify with the keys of auto-links to announce over an edge connection: at once for the known
+// auto-links, and then for each change until cancel is called. Notify runs under the table's lock. The other router passes
+// the keys to LearnBeyond or EdgeAutoLinks.Learn.
+func (t *Table) WatchAutoLinks(tenant string, notify func(key string, has bool)) (cancel func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	w := &autoLinkWatcher{tenant, notify}
+	for text, n := range t.autoLinks.counts {
+		if t.tellsOverEdge(n) {
+			w.tell(text, true)
+		}
+	}
+	put(&t.autoLinks.watchers, w, struct{}{})
+	return func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		delete(t.autoLinks.watchers, w)
+	}
+}
+
+// tellsOverEdge reports whether an address with these claims is announced over edge connections. An edge router does not
+// send back the claims that it has learned from its uplink.
+func (t *Table) tellsOverEdge(n claimCount) bool { return n.near > 0 || (n.all > 0 && !t.Self.Edge) }
+
+// publishAutoLink notifies other interior routers, the watchers and AutoLinkChanged, as far as a change of the claims for an
+// address affects them.
+func (t *Table) publishAutoLink(text string, was, is claimCount) {
+	if has := is.near > 0; has != (was.near > 0) && t.Announce != nil && !t.Self.Edge {
+		t.Announce(autoLinkKey(text), has)
+	}
+	if has := t.tellsOverEdge(is); has != t.tellsOverEdge(was) {
+		for w := range t.autoLinks.watchers {
+			w.tell(text, has)
+		}
+	}
+	if (is.all > 0) != (was.all > 0) && t.AutoLinkChanged != nil {
+		t.AutoLinkChanged(text, standsForMany(text))
+	}
+}
+
+// EdgeAutoLinks are the auto-links of a connected edge router.
+type EdgeAutoLinks struct {
+	table  *Table
+	by     claimant
+	tenant string
+}
+
+// EdgeConnected records a new connection of an edge router whose addresses have the prefix tenant, and returns its
+// EdgeAutoLinks. An older edge router announces no auto-links, so any address of the tenant may have one.
+func (t *Table) EdgeConnected(id, tenant string, older bool) *EdgeAutoLinks {
+	e := &EdgeAutoLinks{t, claimant{edgeRouter, tenant + id}, tenant}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.autoLinks.connect(e.by, 1)
+	if older {
+		t.setClaim(e.by, tenant, true)
+	}
+	return e
+}
+
+// Learn records a key from the edge router's WatchAutoLinks. It ignores an address from which the edge router may not
+// receive. If a claim exceeds the size limits, the edge router claims its whole tenant instead, like an older router.
+func (e *EdgeAutoLinks) Learn(key string, has bool, mayReceive func(text string) bool) {
+	text, is := parseAutoLinkKey(key)
+	if !is || standsForMany(text) || (has && !mayReceive(text)) {
+		return
+	}
+	t := e.table
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if text = e.tenant + text; has && !t.autoLinks.fits(e.by, text) {
+		text = e.tenant
+	}
+	t.setClaim(e.by, text, has)
+}
+
+// Close records that the edge connection has ended. If it was the edge router's last, its claims are put in doubt.
+func (e *EdgeAutoLinks) Close() {
+	e.table.mu.Lock()
+	defer e.table.mu.Unlock()
+	e.table.autoLinks.connect(e.by, -1)
+}

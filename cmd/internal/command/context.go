@@ -185,7 +185,8 @@ func ContextFlags() []cli.Flag {
 func Concealed(option, value string) string {
 	switch {
 	case option == "url":
-		if u, err := url.Parse(value); err == nil && u.User != nil {
+		// A password with "/", "?" or "#" behind an "@" ends in the path, the query or the fragment.
+		if u, err := url.Parse(value); err == nil && u.User != nil && !strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
 			return u.Redacted()
 		}
 		if at := strings.LastIndexByte(value, '@'); at >= 0 { // a password may be what makes the URL invalid

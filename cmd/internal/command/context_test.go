@@ -62,6 +62,29 @@ func FuzzContexts(f *testing.F) {
 	})
 }
 
+// A password may contain any character, also those that end it in a valid URL.
+func TestConcealedShowsNoPartOfASecret(t *testing.T) {
+	for _, c := range []struct{ option, value, want string }{
+		{"url", "amqp://a:open@sesame@h", "amqp://a:xxxxx@h"},
+		{"url", "amqp://a:open@ses%ame@h", "xxxxx@h"},
+		{"url", "amqp://a:open sesame@h:5672/q", "xxxxx@h:5672/q"},
+		{"url", "amqp://a:op en@ses@ame@h", "xxxxx@h"},
+		{"url", "a:open@sesame@h", "xxxxx@h"},
+		{"url", "@h", "xxxxx@h"},
+		{"url", "amqp://a:open@ses/ame@h", "xxxxx@h"},
+		{"url", "amqp://a:open@ses#ame@h", "xxxxx@h"},
+		{"url", "amqp://a:open@ses?ame@h", "xxxxx@h"},
+		{"password", "sesame", "xxxxx"},
+		{"ssl-password", "open env:sesame", "xxxxx"},
+		{"password", "env:PASSWORD", "env:PASSWORD"},
+		{"password", "file:/run/password", "file:/run/password"},
+	} {
+		if got := Concealed(c.option, c.value); got != c.want {
+			t.Errorf("%s %q is shown as %q, want %q", c.option, c.value, got, c.want)
+		}
+	}
+}
+
 func TestInvalidURLHidesItsPassword(t *testing.T) {
 	for _, url := range []string{"amqp://a:sesame#@h", "amqp://a:1/sesame@h", "http://a:sesame@h", "a:sesame@h/q", "amqp://a:sesame@"} {
 		if err := client.CheckURL(url); err == nil || strings.Contains(err.Error()+Concealed("url", url), "sesame") {

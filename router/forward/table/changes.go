@@ -10,12 +10,12 @@ import (
 	"sluice/router/forward"
 )
 
-// changes applies new rules to the addresses in use.
+// Changes applies new rules to the addresses in use.
 //
 // Limits change in place. The distribution, fallback and phases of an Address are constant, so an Address whose rule
 // differs in these is stale until it is replaced: it leaves the table, the next user creates a new Address, and the old one
 // lives on until its users have left. Package reattach decides when.
-type changes struct {
+type Changes struct {
 	t         *Table
 	wake      chan struct{} // has a buffer of one
 	followers []func(old []*forward.Address)
@@ -25,7 +25,7 @@ type changes struct {
 }
 
 // Changes returns the operations with which new rules reach addresses in use.
-func (t *Table) Changes() *changes { return &t.changes }
+func (t *Table) Changes() *Changes { return &t.changes }
 
 // A mismatch is how a stale address differs from its rule.
 type mismatch struct {
@@ -42,7 +42,7 @@ func mobile(text string) address.Address {
 }
 
 // Notify makes Notified ready.
-func (c *changes) Notify() {
+func (c *Changes) Notify() {
 	select {
 	case c.wake <- struct{}{}:
 	default:
@@ -50,11 +50,11 @@ func (c *changes) Notify() {
 }
 
 // Notified is ready when the rules, or the announcements of a stale address, may have changed.
-func (c *changes) Notified() <-chan struct{} { return c.wake }
+func (c *Changes) Notified() <-chan struct{} { return c.wake }
 
 // Apply gives every address the limits of its rule, and determines which are stale. Rule also reports
 // whether a section matches the address. Apply and Replace are called from one goroutine.
-func (c *changes) Apply(rule func(address.Address) (t forward.Treatment, explicit bool)) {
+func (c *Changes) Apply(rule func(address.Address) (t forward.Treatment, explicit bool)) {
 	type update struct {
 		a *forward.Address
 		t forward.Treatment
@@ -93,7 +93,7 @@ func (s *shard) setStale(e *entry, m mismatch) {
 func (m *mismatch) disputed(announced uint8) bool { return announced&^(1<<m.distribution) != 0 }
 
 // compare returns a mismatch without text if e agrees with its rule. The shard is locked.
-func (c *changes) compare(e *entry, rule forward.Treatment, explicit bool) mismatch {
+func (c *Changes) compare(e *entry, rule forward.Treatment, explicit bool) mismatch {
 	if e.name.Class != address.Mobile {
 		return mismatch{}
 	}
@@ -124,7 +124,7 @@ func differences(name address.Address, t *forward.Treatment, configured forward.
 
 // Stale calls f for each stale address, under no lock. Name is that of the address, or the source of
 // a subscription. Disputed says that another router announces a distribution other than the new one.
-func (c *changes) Stale(f func(a *forward.Address, name, differences string, disputed bool)) {
+func (c *Changes) Stale(f func(a *forward.Address, name, differences string, disputed bool)) {
 	type item struct {
 		mismatch
 		a        *forward.Address
@@ -145,7 +145,7 @@ func (c *changes) Stale(f func(a *forward.Address, name, differences string, dis
 }
 
 // SetAnnounced records the distributions with which other routers announce an address, as 1 << Distribution each.
-func (c *changes) SetAnnounced(name address.Address, distributions uint8) {
+func (c *Changes) SetAnnounced(name address.Address, distributions uint8) {
 	s := c.t.shard(name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -159,7 +159,7 @@ func (c *changes) SetAnnounced(name address.Address, distributions uint8) {
 
 // AutoLinkChanged is called when Table.AutoLinked has changed for the address text or, if many is set, for any address that
 // begins with text.
-func (c *changes) AutoLinkChanged(text string, many bool) {
+func (c *Changes) AutoLinkChanged(text string, many bool) {
 	if a, _ := c.t.Peek(mobile(text)); a != nil {
 		a.Control().SetAutoLinked(c.t.AutoLinked(text))
 	}
@@ -175,7 +175,7 @@ func (c *changes) AutoLinkChanged(text string, many bool) {
 }
 
 // Phases returns the addresses with this name, in all phases.
-func (c *changes) Phases(text string) (list []*forward.Address) {
+func (c *Changes) Phases(text string) (list []*forward.Address) {
 	name := mobile(text)
 	s := c.t.shard(name)
 	s.mu.Lock()
@@ -191,11 +191,11 @@ func (c *changes) Phases(text string) (list []*forward.Address) {
 
 // OnReplace registers f to be called, under no lock, with the addresses that Replace has taken out of the table. It is for
 // users that hold an address other than by a link. OnReplace must be called before the first link attaches.
-func (c *changes) OnReplace(f func(old []*forward.Address)) { c.followers = append(c.followers, f) }
+func (c *Changes) OnReplace(f func(old []*forward.Address)) { c.followers = append(c.followers, f) }
 
 // Replaces reports whether Replace takes a out of the table. The address of a subscription stays, because its
 // treatment depends on its name alone.
-func (c *changes) Replaces(a *forward.Address) bool {
+func (c *Changes) Replaces(a *forward.Address) bool {
 	name, _ := address.ParseKey(a.Key)
 	_, hidden := subscription.Parse(name.Text)
 	return !hidden
@@ -203,7 +203,7 @@ func (c *changes) Replaces(a *forward.Address) bool {
 
 // Replace takes addresses out of the table. The list must have all phases of each address, so that none keeps an old twin
 // (fallback address).
-func (c *changes) Replace(list []*forward.Address) {
+func (c *Changes) Replace(list []*forward.Address) {
 	var old []*forward.Address
 	for _, a := range list {
 		name, _ := address.ParseKey(a.Key)
@@ -237,7 +237,7 @@ func (c *changes) Replace(list []*forward.Address) {
 }
 
 // update ends the staleness of a, and calls f with its shard locked. It returns false if a has left the table.
-func (c *changes) update(name address.Address, a *forward.Address, f func(*shard, *entry)) bool {
+func (c *Changes) update(name address.Address, a *forward.Address, f func(*shard, *entry)) bool {
 	s := c.t.shard(name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -251,7 +251,7 @@ func (c *changes) update(name address.Address, a *forward.Address, f func(*shard
 }
 
 // Replaced returns the addresses that have been replaced and still have users.
-func (c *changes) Replaced() (list []*forward.Address) {
+func (c *Changes) Replaced() (list []*forward.Address) {
 	for i := range c.t.shards {
 		s := &c.t.shards[i]
 		s.mu.Lock()
@@ -264,7 +264,7 @@ func (c *changes) Replaced() (list []*forward.Address) {
 }
 
 // Changing reports whether a, which the caller uses, has been replaced or is paused.
-func (c *changes) Changing(a *forward.Address) bool {
+func (c *Changes) Changing(a *forward.Address) bool {
 	name, _ := address.ParseKey(a.Key)
 	s := c.t.shard(name)
 	s.mu.Lock()
@@ -283,7 +283,7 @@ type pause struct {
 }
 
 // withPause calls f with the shard locked, if the address is paused.
-func (c *changes) withPause(text string, f func(*shard, *pause)) {
+func (c *Changes) withPause(text string, f func(*shard, *pause)) {
 	s := c.t.shard(mobile(text))
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -293,7 +293,7 @@ func (c *changes) withPause(text string, f func(*shard, *pause)) {
 }
 
 // Pause makes new senders of an address wait, and the messages of clients' anonymous links, until Resume.
-func (c *changes) Pause(text string) {
+func (c *Changes) Pause(text string) {
 	s := c.t.shard(mobile(text))
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -307,16 +307,16 @@ func (c *changes) Pause(text string) {
 }
 
 // PauseRouters extends a pause to the messages that other routers send on anonymous links.
-func (c *changes) PauseRouters(text string) {
+func (c *Changes) PauseRouters(text string) {
 	c.withPause(text, func(_ *shard, p *pause) { p.routers = true })
 }
 
 // AnyPaused reports whether an address is paused. It takes no lock.
-func (c *changes) AnyPaused() bool { return c.pauses.Load() > 0 }
+func (c *Changes) AnyPaused() bool { return c.pauses.Load() > 0 }
 
 // Await registers done to be called once, under no lock, by Resume or TurnAway. It returns nil if the address is not
 // paused.
-func (c *changes) Await(text string, done func(resumed bool)) (cancel func()) {
+func (c *Changes) Await(text string, done func(resumed bool)) (cancel func()) {
 	c.withPause(text, func(_ *shard, p *pause) {
 		p.attaches[&done] = struct{}{}
 		cancel = func() { c.withPause(text, func(_ *shard, p *pause) { delete(p.attaches, &done) }) }
@@ -325,7 +325,7 @@ func (c *changes) Await(text string, done func(resumed bool)) (cancel func()) {
 }
 
 // Postpones returns where the messages of a connection for an address have to wait; nil if they need not.
-func (c *changes) Postpones(text string, from *transport.Conn, fromRouter bool) (q *forward.Postponed) {
+func (c *Changes) Postpones(text string, from *transport.Conn, fromRouter bool) (q *forward.Postponed) {
 	c.withPause(text, func(_ *shard, p *pause) {
 		if q = p.messages[from]; q == nil && !p.ending && (p.routers || !fromRouter) {
 			q = &forward.Postponed{Conn: from}
@@ -338,7 +338,7 @@ func (c *changes) Postpones(text string, from *transport.Conn, fromRouter bool) 
 // Resume ends a pause. New messages wait until the postponed ones have been forwarded. Messages that arrive meanwhile are
 // forwarded in a second round, during which only their own connections wait for them, so that busy senders cannot prolong
 // the pause.
-func (c *changes) Resume(text string) {
+func (c *Changes) Resume(text string) {
 	for _, ending := range []bool{false, true} {
 		var round []*forward.Postponed
 		c.withPause(text, func(_ *shard, p *pause) { round, p.order, p.ending = p.order, nil, ending })
@@ -358,7 +358,7 @@ func (c *changes) Resume(text string) {
 }
 
 // TurnAway refuses the senders that wait for a paused address. The pause continues.
-func (c *changes) TurnAway(text string) {
+func (c *Changes) TurnAway(text string) {
 	var refused map[*func(bool)]struct{}
 	c.withPause(text, func(_ *shard, p *pause) { refused, p.attaches = p.attaches, make(map[*func(bool)]struct{}) })
 	for done := range refused {

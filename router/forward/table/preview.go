@@ -30,7 +30,7 @@ func (t *Table) standIn(name address.Address, treatment forward.Treatment) *forw
 }
 
 // Paused reports whether senders to the address wait for a change of its settings.
-func (c *changes) Paused(text string) (paused bool) {
+func (c *Changes) Paused(text string) (paused bool) {
 	c.withPause(text, func(*shard, *pause) { paused = true })
 	return paused
 }

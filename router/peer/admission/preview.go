@@ -11,13 +11,13 @@ import (
 	"sluice/router/forward"
 )
 
-// A previewer looks up addresses for a trace. It uses the same code as messages do, but neither creates nor wakes an
+// A Previewer looks up addresses for a trace. It uses the same code as messages do, but neither creates nor wakes an
 // address.
-type previewer struct{ rt *Router }
+type Previewer struct{ rt *Router }
 
-// Preview returns a previewer, which looks up addresses for a trace without side effects.
-func (rt *Router) Preview() previewer {
-	return previewer{&Router{Identity: rt.Identity, Table: rt.Table, Treatment: rt.Treatment, Meshed: rt.Meshed, previews: true}}
+// Preview returns a Previewer, which looks up addresses for a trace without side effects.
+func (rt *Router) Preview() Previewer {
+	return Previewer{&Router{Identity: rt.Identity, Table: rt.Table, Treatment: rt.Treatment, Meshed: rt.Meshed, previews: true}}
 }
 
 func (rt *Router) find(name address.Address) *forward.Address {
@@ -28,17 +28,17 @@ func (rt *Router) find(name address.Address) *forward.Address {
 }
 
 // Target returns the name of the address to which a client's sender would be attached.
-func (p previewer) Target(text string) (address.Address, *amqp.Error) {
+func (p Previewer) Target(text string) (address.Address, *amqp.Error) {
 	return (&Client{router: p.rt, peer: new(links.Peer)}).name(text, true, nil)
 }
 
 // Place finds the address of a message on a client's anonymous link, or for the target of a binding.
-func (p previewer) Place(to string, phase byte) (*forward.Address, *amqp.Error) {
+func (p Previewer) Place(to string, phase byte) (*forward.Address, *amqp.Error) {
 	return p.rt.place([]byte(to), phase, nil)
 }
 
 // Lookup finds the address of a message from another router.
-func (p previewer) Lookup(to string, phase byte) (*forward.Address, *amqp.Error) {
+func (p Previewer) Lookup(to string, phase byte) (*forward.Address, *amqp.Error) {
 	return p.rt.lookup([]byte(to), phase)
 }
 

@@ -55,7 +55,7 @@ func (x *executor) work(runner uint64, r *round) bool {
 	x.mu.Lock()
 	for x.batch.left() > 0 {
 		if reads, kicks := x.batch.shares(time.Duration(r.now-began), r.load); reads > 0 {
-			x.batch.handOver(reads, kicks)
+			x.batch.offload(reads, kicks)
 			r.shared = true
 			break
 		}
@@ -121,7 +121,7 @@ type load struct {
 	saturated bool // the loop has had next to no idle time for a while
 }
 
-// shares decides whether the rest of a batch, which has run for took so far, is handed over to other goroutines. If so, it
+// shares decides whether the rest of a batch, which has run for took so far, is offloaded to other goroutines. If so, it
 // returns how many reads and how many kicks each goroutine gets. Otherwise it returns zeros.
 func (b *batch) shares(took time.Duration, l load) (reads, kicks int) {
 	taken := b.read + b.kick
@@ -171,8 +171,8 @@ func (b *batch) add(w *round) {
 // the second kick finds nothing to do.
 const recentKicks = 8
 
-// handOver starts goroutines for the rest of the batch. Each gets at most the given number of reads or of kicks.
-func (b *batch) handOver(reads, kicks int) {
+// offload starts goroutines for the rest of the batch. Each gets at most the given number of reads or of kicks.
+func (b *batch) offload(reads, kicks int) {
 	for group := range slices.Chunk(b.kicks[b.kick:], kicks) {
 		rest := worklist{owners: slices.Clone(group)}
 		go rest.drain()
@@ -184,10 +184,10 @@ func (b *batch) handOver(reads, kicks int) {
 	}
 }
 
-// readGroup is the maximum number of reads that are handed over to one goroutine.
+// readGroup is the maximum number of reads that are offloaded to one goroutine.
 const readGroup = 32
 
-// once runs a single batch that a loop has handed over.
+// once runs a single batch that a loop has offloaded.
 func (x *executor) once(runner uint64) {
 	growStack(0)
 	r := round{worklist: worklist{impatient: true}, now: clock.Now(), spreadUntil: math.MaxInt64}

@@ -211,7 +211,7 @@ func TestLoop_StuckStepInAHandedOverBatch(t *testing.T) {
 		s.send(frame)
 	}
 	b.reads = []*Driver{stuck.Driver, other.Driver}
-	b.handOver(readGroup, 1)
+	b.offload(readGroup, 1)
 	eventually(t, "the handler is called", h.entered.Load)
 	other.settle(t)
 }

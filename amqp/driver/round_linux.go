@@ -32,7 +32,7 @@ type round struct {
 	spreadUntil  int64 // until then large reads go to goroutines if other reads wait behind them
 	load         load
 	queued       bool    // other reads wait behind the current one
-	busiest      *Driver // had the last large read that was not handed over
+	busiest      *Driver // had the last large read that was not offloaded
 	reads, bytes int
 	again        []*Driver // connections that have more to read
 }

@@ -239,8 +239,8 @@ func (m *mixed) checkOutcome(msg *message) {
 	}
 }
 
-// handsOver reports whether a message of a subscription may have waited for another receiver first.
-func (m *mixed) handsOver(s *subscription) bool {
+// mayChangeReceiver reports whether a message of a subscription may have waited for another receiver first.
+func (m *mixed) mayChangeReceiver(s *subscription) bool {
 	first := s.members[0]
 	switch {
 	case s.kind.settler == byBroker:
@@ -280,7 +280,7 @@ func (m *mixed) checkOrderAt(c *consumer) {
 
 func (m *mixed) checkClients() {
 	for _, c := range m.consumers {
-		if !m.handsOver(c.subscription) {
+		if !m.mayChangeReceiver(c.subscription) {
 			m.checkOrderAt(c)
 		}
 		if c.open() && len(c.awaitsRouter) > 0 {

@@ -53,7 +53,7 @@ func TestSingleActive_OrderThroughHandovers(t *testing.T) {
 		for _, rtt := range []time.Duration{0, 30 * time.Millisecond, 600 * time.Millisecond} {
 			for _, standbys := range []int{0, 2} {
 				t.Run(fmt.Sprint(p.name, "/", rtt, "/standbys=", standbys), func(t *testing.T) {
-					executeWithoutLedger(t, cell{path: p, size: small, rtt: rtt}, func(r *run) { handOver(r, standbys) })
+					executeWithoutLedger(t, cell{path: p, size: small, rtt: rtt}, func(r *run) { succession(r, standbys) })
 				})
 			}
 		}
@@ -85,7 +85,7 @@ func TestSingleActive_DistantReceiversStartTogether(t *testing.T) {
 	}
 }
 
-func handOver(r *run, standbys int) {
+func succession(r *run, standbys int) {
 	rng := rand.New(rand.NewPCG(rand.Uint64(), 0))
 	hire := func() {
 		w := r.worker(site{router: pick(rng, r.routers)}, serial, pick(rng, []int{1, 4, 20}), tick+tick/3)

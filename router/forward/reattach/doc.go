@@ -10,7 +10,7 @@
 //	Resume  After the receivers have had time to return, senders and incoming auto-links attach.
 //
 // Resume without Switch abandons the change. A router does that itself if the command stops sending requests. A router
-// switches by itself if the address is idle and no client can notice (handover.go).
+// switches by itself if the address is idle and no client can notice (swap.go).
 //
 // Clients see these special cases:
 //

@@ -62,8 +62,8 @@ type Manager struct {
 	paused  map[string]*pause   // by name
 	traffic map[string]activity // of pending changes, by name
 
-	handovers   []*handover
-	handingOver map[string]int // number of handovers that have paused each name
+	swaps    []*swap
+	swapping map[string]int // number of swaps that have paused each name
 }
 
 // A change is the pending change of the addresses with one name.
@@ -82,25 +82,25 @@ type activity struct {
 func New(t *table.Table, rules Rules, r Router, log zerolog.Logger) *Manager {
 	return &Manager{
 		table: t, rules: rules, router: r, log: log, requests: make(chan func()), done: make(chan struct{}),
-		paused: make(map[string]*pause), handingOver: make(map[string]int),
+		paused: make(map[string]*pause), swapping: make(map[string]int),
 	}
 }
 
 // Run serves until ctx is done.
 func (m *Manager) Run(ctx context.Context) {
 	defer close(m.done)
-	var poll, handovers <-chan time.Time
+	var poll, swaps <-chan time.Time
 	for {
-		if handovers == nil && len(m.handovers) > 0 {
-			handovers = time.After(handoverInterval)
+		if swaps == nil && len(m.swaps) > 0 {
+			swaps = time.After(swapInterval)
 		}
 		select {
 		case <-ctx.Done():
 			m.resumeAll()
 			return
-		case now := <-handovers:
-			handovers = nil
-			m.finishHandovers(now)
+		case now := <-swaps:
+			swaps = nil
+			m.finishSwaps(now)
 			continue
 		case request := <-m.requests:
 			m.applyRules()
@@ -162,7 +162,7 @@ func (m *Manager) addresses(name string, c change) []*forward.Address {
 	return list
 }
 
-// check does the work that needs no command: it times out pauses and waiting attaches, and hands over idle addresses. It
+// check does the work that needs no command: it times out pauses and waiting attaches, and swaps idle addresses. It
 // reports whether anything is left to poll.
 func (m *Manager) check() bool {
 	now := time.Now()
@@ -175,22 +175,22 @@ func (m *Manager) check() bool {
 			m.table.Changes().TurnAway(name)
 		}
 	}
-	var idle []*handover
+	var idle []*swap
 	traffic := make(map[string]activity)
 	for name, c := range m.pending() {
 		list := m.addresses(name, c)
 		seen := observe(list, m.traffic[name], now)
 		traffic[name] = seen
-		if m.handingOver[name] > 0 || !seen.idle(now) || (c.disputed && onlyForwarded(list)) {
+		if m.swapping[name] > 0 || !seen.idle(now) || (c.disputed && onlyForwarded(list)) {
 			continue
 		}
-		h := &handover{names: append([]string{name}, m.router.ExchangesFeeding([]string{name})...), old: list}
-		if !slices.ContainsFunc(h.names, func(name string) bool { return m.paused[name] != nil }) && !m.noticed(h) {
-			idle = append(idle, h)
+		w := &swap{names: append([]string{name}, m.router.ExchangesFeeding([]string{name})...), old: list}
+		if !slices.ContainsFunc(w.names, func(name string) bool { return m.paused[name] != nil }) && !m.noticed(w) {
+			idle = append(idle, w)
 		}
 	}
 	m.traffic = traffic
-	m.handOver(idle, now)
+	m.startSwaps(idle, now)
 	replaced := m.table.Changes().Replaced()
 	m.detach(replaced) // an auto-link joins its address only when the broker has answered
 	return len(traffic)+len(m.paused)+len(replaced) > 0
@@ -269,7 +269,7 @@ func (m *Manager) Stop(names []string) (left []int64, err error) {
 		pending := m.pending()
 		now := time.Now()
 		for _, name := range names {
-			if m.handingOver[name] > 0 {
+			if m.swapping[name] > 0 {
 				left = append(left, 1)
 				continue
 			}
@@ -354,12 +354,12 @@ func (m *Manager) awaitedReceivers() map[*transport.Conn]bool {
 	return conns
 }
 
-// resumeAll ends all pauses and handovers when the router shuts down, so that no message keeps waiting.
+// resumeAll ends all pauses and swaps when the router shuts down, so that no message keeps waiting.
 func (m *Manager) resumeAll() {
 	for name := range m.paused {
 		m.resume(name)
 	}
-	for _, h := range m.handovers {
-		m.finish(h)
+	for _, w := range m.swaps {
+		m.finish(w)
 	}
 }

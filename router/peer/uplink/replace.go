@@ -20,7 +20,7 @@ func (s *Shared) replaced(old []*forward.Address) {
 				id := Proxy{a.Key, d}
 				switch p := u.proxies[id]; {
 				case p == nil || p.a != a:
-				case d == In && a.Control().HandedOver():
+				case d == In && a.Control().ReportsFrozen():
 					// The interior router must have a receiver throughout. It reports its backlog on only one link of this
 					// connection, and only a link that attaches while no other has that role can take it (addProxy in package
 					// forward). So the proxy is renewed twice: the first new link keeps the address served while the old link

@@ -95,7 +95,7 @@ func (w *walk) finish() *Result {
 	}
 	switch r.Result {
 	case Delivered:
-		r.Summary = subject + " " + handover(w.Root)
+		r.Summary = subject + " " + recipients(w.Root)
 	case Waits:
 		r.Summary = subject + " would wait: " + v.Reason + "."
 	case Discarded:
@@ -108,9 +108,9 @@ func (w *walk) finish() *Result {
 	return r
 }
 
-// handover describes the receivers or brokers to which the routers would pass the message. The routers cannot know the
+// recipients describes the receivers or brokers to which the routers would pass the message. The routers cannot know the
 // message's outcome, or how a broker would route it.
-func handover(root *Step) string {
+func recipients(root *Step) string {
 	first := firstEnds(root)
 	text := "can reach " + first.String() + ", which may still reject or release it."
 	if first == (endCount{brokers: 1}) {

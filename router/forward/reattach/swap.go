@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	// handoverTimeout is how long messages wait for the auto-links of an address that has changed by itself.
-	handoverTimeout = 10 * time.Second
-	// handoverInterval is how often handovers in progress are checked.
-	handoverInterval = 20 * time.Millisecond
+	// swapTimeout is how long messages wait for the auto-links of an address that has changed by itself.
+	swapTimeout = 10 * time.Second
+	// swapInterval is how often swaps in progress are checked.
+	swapInterval = 20 * time.Millisecond
 )
 
-// A handover replaces idle addresses without a command. Other routers may send at any moment, so the addresses stay
+// A swap replaces idle addresses without a command. Other routers may send at any moment, so the addresses stay
 // announced, and their messages are postponed until the new addresses have the destinations of the old.
-type handover struct {
+type swap struct {
 	names      []string // the paused names: the address first, then the exchanges that feed it
 	old        []*forward.Address
 	successors []successor
@@ -33,51 +33,51 @@ type successor struct {
 	announced *forward.Address // nil unless the old address was announced
 }
 
-// handOver pauses the addresses, waits until no message can reach them any more, and then replaces the addresses that are
+// startSwaps pauses the addresses, waits until no message can reach them any more, and then replaces the addresses that are
 // still idle.
-func (m *Manager) handOver(list []*handover, now time.Time) {
+func (m *Manager) startSwaps(list []*swap, now time.Time) {
 	if len(list) == 0 {
 		return
 	}
 	changes := m.table.Changes()
-	for _, h := range list {
-		for _, name := range h.names {
-			m.handingOver[name]++
+	for _, w := range list {
+		for _, name := range w.names {
+			m.swapping[name]++
 			changes.Pause(name)
 			changes.PauseRouters(name)
 		}
 	}
 	m.router.AwaitBatches()
 	var old []*forward.Address
-	for _, h := range list {
-		if m.noticed(h) {
-			m.finish(h)
+	for _, w := range list {
+		if m.noticed(w) {
+			m.finish(w)
 			continue
 		}
-		for _, a := range h.old {
+		for _, a := range w.old {
 			name, _ := address.ParseKey(a.Key)
 			s := successor{name: name, autoLinks: autoLinks(a), remote: len(a.Far()) > 0}
-			if changes.Replaces(a) && a.Control().HandOver() {
+			if changes.Replaces(a) && a.Control().FreezeReports() {
 				s.announced = a
 			}
-			h.successors = append(h.successors, s)
+			w.successors = append(w.successors, s)
 		}
-		h.deadline = now.Add(handoverTimeout)
-		m.handovers = append(m.handovers, h)
-		old = append(old, h.old...)
+		w.deadline = now.Add(swapTimeout)
+		m.swaps = append(m.swaps, w)
+		old = append(old, w.old...)
 	}
 	changes.Replace(old)
-	for _, h := range m.handovers {
-		for i := range h.successors {
-			if s := &h.successors[i]; h.old != nil && s.announced != nil {
+	for _, w := range m.swaps {
+		for i := range w.successors {
+			if s := &w.successors[i]; w.old != nil && s.announced != nil {
 				s.announced = m.table.AcquireAs(s.name, m.treatment)
 				s.announced.Control().Announce(true)
 			}
 		}
-		h.old = nil
+		w.old = nil
 	}
 	m.detach(old)
-	m.finishHandovers(now)
+	m.finishSwaps(now)
 }
 
 // treatment returns the treatment that an address gets when an auto-link creates it, which is possible even if it is
@@ -90,15 +90,15 @@ func (m *Manager) treatment(name address.Address) forward.Treatment {
 	return t
 }
 
-// noticed reports whether a client or a message would be affected by h.
-func (m *Manager) noticed(h *handover) bool {
-	if slices.ContainsFunc(h.old, inUse) {
+// noticed reports whether a client or a message would be affected by w.
+func (m *Manager) noticed(w *swap) bool {
+	if slices.ContainsFunc(w.old, inUse) {
 		return true
 	}
-	if !slices.ContainsFunc(h.old, func(a *forward.Address) bool { return autoLinks(a) > 0 }) {
+	if !slices.ContainsFunc(w.old, func(a *forward.Address) bool { return autoLinks(a) > 0 }) {
 		return false
 	}
-	for _, exchange := range h.names[1:] { // links that have the exchange as their target are not paused
+	for _, exchange := range w.names[1:] { // links that have the exchange as their target are not paused
 		for _, a := range m.table.Changes().Phases(exchange) {
 			if in, _ := a.Control().Links(); len(in) > 0 {
 				return true
@@ -114,13 +114,13 @@ func autoLinks(a *forward.Address) int {
 	return len(slices.DeleteFunc(out, func(l *links.Sender) bool { return l.Info().Class != links.Endpoint }))
 }
 
-// finishHandovers ends the handovers that are complete or overdue.
-func (m *Manager) finishHandovers(now time.Time) {
-	m.handovers = slices.DeleteFunc(m.handovers, func(h *handover) bool {
-		if now.Before(h.deadline) && slices.ContainsFunc(h.successors, m.lacks) {
+// finishSwaps ends the swaps that are complete or overdue.
+func (m *Manager) finishSwaps(now time.Time) {
+	m.swaps = slices.DeleteFunc(m.swaps, func(w *swap) bool {
+		if now.Before(w.deadline) && slices.ContainsFunc(w.successors, m.lacks) {
 			return false
 		}
-		m.finish(h)
+		m.finish(w)
 		return true
 	})
 }
@@ -134,15 +134,15 @@ func (m *Manager) lacks(s successor) bool {
 	return autoLinks(a) < s.autoLinks || (s.remote && len(a.Far()) == 0)
 }
 
-func (m *Manager) finish(h *handover) {
-	for _, name := range h.names {
-		m.handingOver[name]--
-		if m.handingOver[name] == 0 {
-			delete(m.handingOver, name)
+func (m *Manager) finish(w *swap) {
+	for _, name := range w.names {
+		m.swapping[name]--
+		if m.swapping[name] == 0 {
+			delete(m.swapping, name)
 			m.table.Changes().Resume(name)
 		}
 	}
-	for _, s := range h.successors {
+	for _, s := range w.successors {
 		if s.announced != nil {
 			s.announced.Control().Announce(false)
 			s.announced.Forsake()

@@ -11,35 +11,35 @@ import (
 	"sluice/tests/harness/bubble"
 )
 
-// A handoverScene is a router whose address q has two outgoing auto-links, and is fed by the exchange x.
-type handoverScene struct {
+// A swapScene is a router whose address q has two outgoing auto-links, and is fed by the exchange x.
+type swapScene struct {
 	*bubble.Router
 	*liveReport
 	broker *peer.Peer
 }
 
-func withHandoverScene(t *testing.T, test func(*handoverScene)) {
+func withSwapScene(t *testing.T, test func(*swapScene)) {
 	withLiveReport(t, func(t *testing.T, p *liveReport) {
 		r := bubble.New(t, bubble.Options{
 			AutoLinks: []config.AutoLink{{Address: "q", ContainerID: "broker"}, {Address: "q", ExternalAddress: "q2", ContainerID: "broker"}},
 			Exchanges: []config.Exchange{{Name: "x", Address: "x"}},
 			Bindings:  []config.Binding{{Exchange: "x", Key: "#", NextHop: "q"}},
 		})
-		s := &handoverScene{r, p, broker(r)}
+		s := &swapScene{r, p, broker(r)}
 		s.serve()
 		test(s)
 	})
 }
 
 // serve has the broker answer all attaches, and give credit.
-func (s *handoverScene) serve() {
+func (s *swapScene) serve() {
 	for _, f := range answer(s.broker) {
 		s.broker.Write(peer.On(f.Channel, peer.Flow(0, 0, 100)))
 	}
 }
 
 // after notes, after a time, whether a change is pending and whether q and x are paused.
-func (s *handoverScene) after(d time.Duration, label string) {
+func (s *swapScene) after(d time.Duration, label string) {
 	time.Sleep(d)
 	synctest.Wait()
 	changes, stale := s.Inside().Shared.Table.Changes(), false
@@ -47,12 +47,12 @@ func (s *handoverScene) after(d time.Duration, label string) {
 	s.note(label+":", "stale", stale, "paused", changes.Paused("q"), changes.Paused("x"))
 }
 
-func (s *handoverScene) change() {
+func (s *swapScene) change() {
 	s.ReloadWith(config.Address{Prefix: "q", Distribution: config.Multicast})
 }
 
-func TestHandover_PausesUntilAutoLinksReturn(t *testing.T) {
-	withHandoverScene(t, func(s *handoverScene) {
+func TestSwap_PausesUntilAutoLinksReturn(t *testing.T) {
+	withSwapScene(t, func(s *swapScene) {
 		for range 2 {
 			s.change()
 			s.after(500*time.Millisecond, "changed")
@@ -74,8 +74,8 @@ func TestHandover_PausesUntilAutoLinksReturn(t *testing.T) {
 	})
 }
 
-func TestHandover_WaitsForSendersOfAnExchange(t *testing.T) {
-	withHandoverScene(t, func(s *handoverScene) {
+func TestSwap_WaitsForSendersOfAnExchange(t *testing.T) {
+	withSwapScene(t, func(s *swapScene) {
 		out := s.Sender("out", "x")
 		s.change()
 		s.after(5500*time.Millisecond, "attached")
@@ -91,8 +91,8 @@ func TestHandover_WaitsForSendersOfAnExchange(t *testing.T) {
 	})
 }
 
-func TestHandover_WaitsForOutcomesAndSilence(t *testing.T) {
-	withHandoverScene(t, func(s *handoverScene) {
+func TestSwap_WaitsForOutcomesAndSilence(t *testing.T) {
+	withSwapScene(t, func(s *swapScene) {
 		out := newAnonymousSender(s.Router)
 		out.Write(peer.With(peer.Transfer(0, 0), out.message("q")))
 		out.sent++
@@ -112,7 +112,7 @@ func TestHandover_WaitsForOutcomesAndSilence(t *testing.T) {
 }
 
 // The command cannot stop an address while the router hands it over.
-func TestHandover_DelaysTheCommand(t *testing.T) {
+func TestSwap_DelaysTheCommand(t *testing.T) {
 	withLiveReport(t, func(t *testing.T, p *liveReport) {
 		m := newChangingMesh(t, bubble.Options{AutoLinks: []config.AutoLink{{Address: "q", ContainerID: "broker"}}})
 		queue := broker(m.at("A"))

@@ -4,6 +4,8 @@ import (
 	"iter"
 	"strings"
 	"unicode"
+
+	"golang.org/x/text/width"
 )
 
 // more stands where text was cut off.
@@ -65,16 +67,15 @@ func Fit(s string, width int) string {
 	return s + more
 }
 
-// wide are the letters that take two cells.
-var wide = []*unicode.RangeTable{unicode.Han, unicode.Hangul, unicode.Hiragana, unicode.Katakana}
-
+// cells returns the width of a character in a terminal. Characters of ambiguous width count as narrow.
 func cells(c rune) int {
-	switch {
-	case c < 0x300:
+	if c < 0x300 {
 		return 1
-	case unicode.In(c, unicode.Mn, unicode.Me, unicode.Cf):
+	}
+	if unicode.In(c, unicode.Mn, unicode.Me, unicode.Cf) { // before the lookup, which reports the combining marks of kana as wide
 		return 0
-	case unicode.In(c, wide...), 0x1F300 <= c && c <= 0x1FAFF, 0xFF01 <= c && c <= 0xFF60, 0x3000 <= c && c <= 0x303F:
+	}
+	if kind := width.LookupRune(c).Kind(); kind == width.EastAsianWide || kind == width.EastAsianFullwidth {
 		return 2
 	}
 	return 1

@@ -4,35 +4,39 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"sluice/cmd/internal/render"
 )
 
+// An outputFlag is a string flag that keeps its possible values.
+type outputFlag struct {
+	cli.StringFlag
+	formats []string
+}
+
 // OutputFlag is the option -o, with the formats that a command has; the first is the usual one.
 func OutputFlag(formats ...string) cli.Flag {
-	return &cli.StringFlag{Name: "output", Aliases: []string{"o"}, DefaultText: formats[0], Usage: "print `FORMAT`: " + OrList(formats),
+	flag := cli.StringFlag{Name: "output", Aliases: []string{"o"}, DefaultText: formats[0], Usage: "print `FORMAT`: " + OrList(formats),
 		Action: func(_ *cli.Context, format string) error {
 			if !slices.Contains(formats, format) {
 				return Usagef("there is no output format %q%s", format, Suggest(format, formats))
 			}
 			return nil
 		}}
+	return &outputFlag{flag, formats}
 }
 
 // JSONFlag accompanies every OutputFlag.
 func JSONFlag() cli.Flag { return &cli.BoolFlag{Name: "json", Usage: "the same as -o json"} }
 
-// OutputFormats are the formats of a command, as its option -o names them.
+// OutputFormats returns the formats that a command's option -o accepts, or nil if it has no such option.
 func OutputFormats(c *cli.Command) []string {
-	f, is := FlagNamed(c, "--output").(*cli.StringFlag)
-	if !is {
-		return nil
+	if f, ok := FlagNamed(c, "--output").(*outputFlag); ok {
+		return f.formats
 	}
-	_, list, _ := strings.Cut(f.Usage, ": ")
-	return strings.Split(strings.ReplaceAll(list, " or ", ", "), ", ")
+	return nil
 }
 
 // Output is the format that was asked for; --json and --csv are short for that.

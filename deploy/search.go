@@ -167,9 +167,9 @@ func (s *section) excerpt(terms []term) string {
 	return best + strings.Repeat("`", strings.Count(best, "`")%2)
 }
 
-// search returns a Markdown list of the sections that match query best, or "" if none matches. The result does not quote the
+// Search returns a Markdown list of the sections that match query best, or "" if none matches. The result does not quote the
 // query, because the query would be interpreted as Markdown.
-func search(query string) string {
+func Search(query string) string {
 	phrase := phrases.Replace(normalize(query[:min(len(query), maxQuery)]))
 	var terms []term
 	for word := range strings.FieldsSeq(phrase) {

@@ -25,13 +25,13 @@ func TestSearchPutsTheBestFirst(t *testing.T) {
 		"troubleshooting.md#missing-or-lost-messages":   {"lost messages", "missing messages"},
 	} {
 		for _, query := range queries {
-			if first, _, _ := strings.Cut(Guide("?"+query), "\n"); !strings.Contains(first, "("+target+")") {
+			if first, _, _ := strings.Cut(Search(query), "\n"); !strings.Contains(first, "("+target+")") {
 				t.Errorf("%s: want %s, got %s", query, target, first)
 			}
 		}
 	}
 	for _, query := range []string{"", "*", "the", "plugh xyzzy"} {
-		if got := Guide("?" + query); got != "" {
+		if got := Search(query); got != "" {
 			t.Errorf("%q finds %s", query, got)
 		}
 	}
@@ -48,7 +48,7 @@ func TestSearchLeadsSomewhere(t *testing.T) {
 		}
 	}
 	for word, synonym := range synonyms {
-		if len(newTerm(word)) != 2 || search(synonym) == "" {
+		if len(newTerm(word)) != 2 || Search(synonym) == "" {
 			t.Errorf("%s does not lead to %s", word, synonym)
 		}
 	}
@@ -59,7 +59,7 @@ func FuzzSearch(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, query string) {
-		got := search(query)
+		got := Search(query)
 		if n := strings.Count(got, "- **["); n > maxResults || strings.Count(got, "](") != n || strings.Count(got, "`")%2 != 0 {
 			t.Errorf("want a short list with one link for each item, got\n%s", got)
 		}

@@ -12,7 +12,8 @@ import (
 // assemble makes a router. Tests of signals replace it.
 var assemble = func(cfg *config.Config, logs *logging.Logs, lastCrash *measure.Crash) (runcmd.Process, error) {
 	return router.New(router.Options{
-		Config: cfg, Logs: logs, Version: versionText(), Alerts: deploy.Alert, Guide: deploy.Guide, LastCrash: lastCrash,
+		Config: cfg, Logs: logs, Version: versionText(), LastCrash: lastCrash,
+		Alerts: deploy.Alert, Guide: deploy.Guide, SearchGuide: deploy.Search,
 		OnMemoryLimit: func(bytes int64) { limitMemory(logs.Logger(logging.Router), bytes, readHostMemory()) },
 	})
 }

@@ -110,7 +110,7 @@ func TestOutputOfDocumentationCommands(t *testing.T) {
 	for line, want := range map[string]string{
 		"guide":                     fmt.Sprintf("WORD...\".\n\n%s\n%-24s %s\n", strings.ToUpper(first.Part), first.Name, first.Title),
 		"guide kubernetes":          deploy.Guide("kubernetes"),
-		"guide kubernetes --search": deploy.Guide("?kubernetes") + "\nShow a chapter with `sluice guide NAME`.\n",
+		"guide kubernetes --search": deploy.Search("kubernetes") + "\nShow a chapter with `sluice guide NAME`.\n",
 		"completion bash":           "complete -o default -F _sluice sluice\n",
 		"options":                   "--cacert FILE",
 		"mesh --help":               "\nSUBCOMMANDS:\n   init",

@@ -102,6 +102,13 @@ func TestGuide(t *testing.T) {
 	b.Picture("guide")
 	b.Click("All chapters")
 	b.WaitFor("The sluice guide")
+	b.Do(chromedp.SendKeys("input[type=search]", "qqqq & zzzz"))
+	b.WaitFor("Nothing in the guide matches")
+	browser.Evaluate[string](b, `location.hash = "#/guide/clients"`)
+	b.WaitFor("hello from C++")
+	b.Do(chromedp.SendKeys("input[type=search]", "kubernetes & helm"))
+	best, _, _ := strings.Cut(deploy.Search("kubernetes & helm"), "](")
+	b.WaitFor(best[strings.Index(best, "[")+1:])
 	for _, c := range deploy.Chapters() {
 		browser.Evaluate[string](b, fmt.Sprintf("location.hash = %q", "#/guide/"+c.Name))
 		title, _, _ := strings.Cut(strings.TrimPrefix(c.Text, "# "), "\n")

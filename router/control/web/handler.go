@@ -28,6 +28,9 @@ type Options struct {
 	Alerts func(name string) string
 	// Guide returns a chapter of the guide in Markdown, or "" if there is no such chapter. It may be nil.
 	Guide func(name string) string
+	// SearchGuide returns a Markdown list of links to the sections of the guide that match a query, or "" if none does. It may
+	// be nil.
+	SearchGuide func(query string) string
 	// Root is a directory of files to serve; empty for none.
 	Root string
 	// AMQP answers requests for a WebSocket; nil refuses them.
@@ -104,13 +107,12 @@ func Handler(o Options) http.Handler {
 		mux.Handle(consolePath, console.Handler(consolePath))
 		if o.Guide != nil {
 			mux.HandleFunc("GET "+consolePath+"guide/{name}", func(w http.ResponseWriter, r *http.Request) {
-				text := o.Guide(r.PathValue("name"))
-				if text == "" {
-					plain(w, http.StatusNotFound, "the guide has no such chapter")
-					return
-				}
-				w.Header().Set("Content-Type", "text/markdown; charset=utf-8")
-				io.WriteString(w, text)
+				serveMarkdown(w, o.Guide(r.PathValue("name")), "the guide has no such chapter")
+			})
+		}
+		if o.SearchGuide != nil {
+			mux.HandleFunc("GET "+consolePath+"guide", func(w http.ResponseWriter, r *http.Request) {
+				serveMarkdown(w, o.SearchGuide(r.URL.Query().Get("search")), "nothing in the guide matches")
 			})
 		}
 	}
@@ -172,4 +174,14 @@ func plain(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)
 	io.WriteString(w, text+"\n")
+}
+
+// serveMarkdown answers with text, or with the status 404 and the message ifEmpty.
+func serveMarkdown(w http.ResponseWriter, text, ifEmpty string) {
+	if text == "" {
+		plain(w, http.StatusNotFound, ifEmpty)
+		return
+	}
+	w.Header().Set("Content-Type", "text/markdown; charset=utf-8")
+	io.WriteString(w, text)
 }

@@ -16,6 +16,7 @@ func TestDocumentationPages(t *testing.T) {
 	o := options()
 	o.Alerts = func(name string) string { return map[string]string{"": "all\n", "Lost": "one\n"}[name] }
 	o.Guide = func(name string) string { return map[string]string{"stat": "# Stat\n"}[name] }
+	o.SearchGuide = func(query string) string { return map[string]string{"a b": "- found\n"}[query] }
 	h := Handler(o)
 	const index = `200 text/plain sluice, AMQP 1.0 router R
 
@@ -27,15 +28,18 @@ func TestDocumentationPages(t *testing.T) {
 any path   AMQP 1.0 over WebSocket, with the subprotocol amqp
 `
 	for path, answer := range map[string]string{
-		"/":                   index,
-		"/index.html":         index,
-		"/alerts":             "200 text/plain all\n",
-		"/alerts/Lost":        "200 text/plain one\n",
-		"/alerts/x":           "404 text/plain there is no alert x; see /alerts for all alerts\n",
-		"/console/guide/stat": "200 text/markdown # Stat\n",
-		"/console/guide/x":    "404 text/plain the guide has no such chapter\n",
+		"/":                         index,
+		"/index.html":               index,
+		"/alerts":                   "200 text/plain all\n",
+		"/alerts/Lost":              "200 text/plain one\n",
+		"/alerts/x":                 "404 text/plain there is no alert x; see /alerts for all alerts\n",
+		"/console/guide/stat":       "200 text/markdown # Stat\n",
+		"/console/guide?search=a+b": "200 text/markdown - found\n",
+		"/console/guide?search=x":   "404 text/plain nothing in the guide matches\n",
+		"/console/guide/x":          "404 text/plain the guide has no such chapter\n",
 	} {
-		w := get(h, "GET", path)
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
 		want(t, fmt.Sprint(w.Code, " ", strings.TrimSuffix(w.Header().Get("Content-Type"), "; charset=utf-8"), " ", w.Body), answer)
 	}
 	if w := get(h, "GET", "/console/"); w.Code != http.StatusOK {

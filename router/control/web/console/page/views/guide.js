@@ -17,18 +17,18 @@ async function search(words, page) {
   query = words;
   await new Promise((resolve) => { setTimeout(resolve, TYPING); });
   if (words !== query) return;
-  const text = words.trim() ? await read(`?${words}`, "Nothing in the guide matches these words.").catch(() => "The router does not answer.") : null;
+  const text = words.trim() ? await read(`guide?search=${encodeURIComponent(words)}`, "Nothing in the guide matches these words.").catch(() => "The router does not answer.") : null;
   if (words !== query) return;
   results = text;
   page.draw();
 }
 
 /**
- * @param {string} name
+ * @param {string} url
  * @param {string} otherwise
  */
-async function read(name, otherwise) {
-  const answer = await fetch(`guide/${encodeURIComponent(name)}`);
+async function read(url, otherwise) {
+  const answer = await fetch(url);
   return answer.ok ? answer.text() : otherwise;
 }
 
@@ -70,7 +70,7 @@ export default {
 
   async load(page) {
     const { name } = wanted(page);
-    if (!chapters.has(name)) chapters.set(name, await read(name, `# Guide\n\nThere is no chapter ${name}. See [all chapters](README.md).`));
+    if (!chapters.has(name)) chapters.set(name, await read(`guide/${name}`, `# Guide\n\nThere is no chapter ${name}. See [all chapters](README.md).`));
     return chapters;
   },
 

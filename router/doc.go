@@ -4,6 +4,20 @@
 //	New, Reload, management ─► store ─► server, login, rules
 //	server ─► admission ─► links ─► forward ─► links
 //
+// # Methods that a program needs
+//
+// [Router] has many methods, but a program needs only a few:
+//
+//	URL, Addrs, HTTPAddrs   where the router listens
+//	Ready, Readiness        whether it serves, and what it waits for if not
+//	Reload, ReloadFailed    apply a new configuration, or report that it could not be read
+//	OnReloadRequest         let "sluice reload" reload the program's configuration
+//	Run                     serve, after New; Start calls it for you
+//	Close                   stop the router
+//
+// The other methods serve the management agent and the project's tests. Many of them use types of packages other than config,
+// which may change in any release. To change a running router, call [Router.Reload] with a new configuration.
+//
 // # Goroutines
 //
 //	every router     one that sweeps, one for auto-links, and two for management

@@ -27,7 +27,7 @@ binding: [{name: xy, exchangeName: x, nextHopAddress: second, bindingKey: a}, {n
 		view, found := m.Find("autoLink", "name", "l")
 		_, foundOther := m.Find("autoLink", "name", "other")
 		s.note("auto-link: %v %v: %s", found, foundOther, view.(management.AutoLink).LastError)
-		s.note("%d exchanges, proxy %s", len(m.List("exchange")), m.ProxyProfiles()[0].Address())
+		s.note("%d exchanges, proxy %s", len(m.store.Exchanges.All()), m.ProxyProfiles()[0].Address())
 
 		p := s.client("c", "5672")
 		p.receiveFrom("q", 0)

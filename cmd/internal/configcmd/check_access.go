@@ -182,7 +182,7 @@ func explainAddress(c *cli.Context, w io.Writer, cfg *config.Config, principals 
 }
 
 func answerAccess(cfg *config.Config, p access.Principal, send bool, text string) (answer string, allowed bool) {
-	rt := admission.Router{Identity: address.Identity{ID: cfg.Router.ID}, Meshed: true, Treatment: treatment.New(cfg).Of}
+	rt := admission.Router{Identity: address.Identity{ID: cfg.Router.ID}, Meshed: true, Treatment: treatment.FromConfig(cfg).Of}
 	v := rt.PreviewLink(p, send, text)
 	use := fmt.Sprintf("receive from %q", text)
 	if send {

@@ -12,6 +12,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/broker/containers"
 	"sluice/router/control/config"
+	"sluice/router/control/store"
 	"sluice/router/forward"
 )
 
@@ -24,8 +25,8 @@ func equal[T any](t *testing.T, what string, got, want T) {
 
 // newAgent returns an agent that does not run.
 func newAgent(links ...config.AutoLink) *Agent {
-	a := NewAgent(address.Identity{ID: "A"}, nil, nil, zerolog.Nop())
-	a.Load(links)
+	a := NewAgent(store.New(), address.Identity{ID: "A"}, nil, nil, zerolog.Nop())
+	a.load(links)
 	return a
 }
 
@@ -49,9 +50,9 @@ func TestAgent_FollowsEntitiesAndContainers(t *testing.T) {
 	check("after a refusal", map[string]int{"failed": 1, "inactive": 2}, map[string]bool{})
 	a.ContainerDown(broker)
 	check("without the broker", map[string]int{"inactive": 3}, map[string]bool{})
-	a.Load(links[1:2])
+	a.load(links[1:2])
 	check("with one auto-link", map[string]int{"inactive": 1}, map[string]bool{"q": true})
-	a.Load(nil)
+	a.load(nil)
 	check("with none", map[string]int{}, map[string]bool{"q": false})
 	equal(t, "what is remembered", len(a.entities)+len(a.lastErrors)+len(a.outbound.links), 0)
 	for key := range a.queues.Range {
@@ -149,4 +150,9 @@ func TestEngine_IgnoresStaleNewsAndWakesForTheFirstLink(t *testing.T) {
 		e.Step(now.Add(time.Duration(id)*time.Second), Added{id, containers.Selector{ID: "b"}})
 	}
 	equal(t, "the first of many links", e.Next().Sub(now), 3*time.Second)
+}
+
+// load puts the auto-links of files into force.
+func (a *Agent) load(files []config.AutoLink) {
+	_, _ = a.store.Load(&config.Config{AutoLinks: files}, a.store.AutoLinks)
 }

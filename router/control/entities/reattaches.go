@@ -14,8 +14,8 @@ const maxReattachLines = 20
 // PreviewReattaches returns an Effect for each address in names whose links would have to attach again after a reload of
 // next. The names are the addresses in use, and effects is the result of Preview.
 func PreviewReattaches(running, next *config.Config, effects []Effect, names []string) []Effect {
-	before := treatment.New(running)
-	after := treatment.New(reloadedAddresses(running, next, effects))
+	before := treatment.FromConfig(running)
+	after := treatment.FromConfig(reloadedAddresses(running, next, effects))
 	var lines []Effect
 	for _, text := range names {
 		name := address.Address{Class: address.Mobile, Phase: address.PhaseDefault, Text: text}

@@ -6,6 +6,7 @@ import (
 
 	"sluice/router/address"
 	"sluice/router/control/mesh"
+	"sluice/router/peer/edges"
 )
 
 // mostEdges is how many edge routers are remembered that are lost.
@@ -14,7 +15,7 @@ const mostEdges = 1024
 // Vanished notes that a connection has ended without a close of its peer. An edge router that was there is lost then, until it
 // is connected to any interior router again.
 func (st *State) Vanished(c *Connection) {
-	e, ok := c.Peer().(interface{ Missed() bool })
+	e, ok := c.Peer().(*edges.Edge)
 	if !ok || !e.Missed() {
 		return
 	}
@@ -76,7 +77,7 @@ func (st *State) Forget(id string) (was bool) {
 func (st *State) UnreachableRouters() (ids []string) {
 	// The connection of an edge router lingers for a moment after its links have ended, and only then counts as vanished.
 	for _, c := range st.All() {
-		if e, ok := c.Peer().(interface{ Missed() bool }); ok && e.Missed() && !st.reachesEdge(c.Handler.Container) {
+		if e, ok := c.Peer().(*edges.Edge); ok && e.Missed() && !st.reachesEdge(c.Handler.Container) {
 			ids = append(ids, c.Handler.Container)
 		}
 	}

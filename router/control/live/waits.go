@@ -13,7 +13,6 @@ import (
 	"sluice/router/control/live/internal/problems"
 	"sluice/router/forward"
 	"sluice/router/forward/pending"
-	"sluice/router/forward/traffic"
 )
 
 // The values of the management attribute waitsFor, which is coarser than waitReason.
@@ -102,7 +101,7 @@ func (st *State) deadLetterWait(k *knownLink, waits string) (*forward.Address, s
 	if a == nil || !slices.Contains([]string{forAddress, forCredit, forReceiver, forReceivers}, waits) {
 		return nil, ""
 	}
-	queue, _ := a.Preview().WorkQueue().(*traffic.WorkQueue)
+	queue := a.Preview().WorkQueue()
 	if queue == nil || !queue.DeadLettersWait {
 		return nil, ""
 	}

@@ -8,7 +8,6 @@ import (
 
 	"sluice/router/control/config"
 	"sluice/router/control/management/trace"
-	"sluice/router/control/policy"
 )
 
 func TestTraceExplainsAccess(t *testing.T) {
@@ -27,7 +26,7 @@ func TestTraceExplainsAccess(t *testing.T) {
 
 	c := config.Default("h")
 	c.Policy.Enabled = true
-	f.Book, _, _ = policy.Begin(c)
+	f.loadPolicy(t, c)
 	d = NewDesk(f)
 	groups := m(
 		"writers", m("users", "bob", "remoteHosts", "*", "targets", "q"),
@@ -48,7 +47,7 @@ func TestTraceRefusesInvalidQueries(t *testing.T) {
 	d := NewDesk(newFake(t))
 	large := message(t, nil, strings.Repeat("x", trace.MaxMessage))
 	for _, c := range [][2]any{{"limit", int32(0)}, {"limit", int64(trace.MaxLimit + 1)}, {"message", []byte{}}, {"message", "text"}, {"message", large}} {
-		_, err := d.beginTrace(members(m("address", "q", c[0], c[1])), nil)
+		_, err := d.beginTrace(members(m("address", "q", c[0], c[1])))
 		if err == nil || !strings.HasPrefix(err.Error(), fmt.Sprintf("'%s' must be", c[0])) {
 			t.Errorf("%.40v gives %v", c, err)
 		}

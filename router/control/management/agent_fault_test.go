@@ -9,7 +9,7 @@ import (
 )
 
 func TestOnlyAPanicInAReadIsContained(t *testing.T) {
-	a := NewAgent(struct{ Router }{}, nil, zerolog.Nop())
+	a := NewAgent(newFake(t), nil, zerolog.Nop())
 	a.desk.router, a.desk.byName = nil, nil // so that requests panic
 	a.Faults = &transport.FaultRecorder{Log: func(string, []byte) {}}
 	if r := a.consult(&request{operation: "GET-MGMT-NODES"}); r.status != statusInternalError || a.Faults.Count() != 1 {

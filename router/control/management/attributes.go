@@ -252,7 +252,7 @@ func (d *Desk) dependencies(a attributes) (sections []config.Section, err error)
 		add("authServicePlugin", config.Values("authServicePlugin", &s))
 	}
 	if name, _ := a["exchangeName"].(string); name != "" {
-		if x, ok := finder(d, "exchange", "name", d.router.Exchanges, func(x *Exchange) string { return x.Name })(name); ok {
+		if x, ok := finder(d, "exchange", "name", func(x *Exchange) string { return x.Name })(name); ok {
 			add("exchange", config.Values("exchange", &x.Exchange))
 		}
 	}

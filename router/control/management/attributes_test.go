@@ -21,7 +21,6 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/router/control/config"
 	"sluice/router/control/enroll"
-	"sluice/router/control/policy"
 	"sluice/router/control/schema"
 )
 
@@ -204,15 +203,15 @@ func deskFor(t *testing.T, c *config.Config) *Desk {
 	f := newFake(t)
 	f.self, f.listeners, f.connectors, f.profiles, f.services = c.Router, c.Listeners, c.Connectors, c.SSLProfiles, c.AuthServices
 	f.proxies = c.ProxyProfiles
-	f.Book, _, _ = policy.Begin(c)
+	f.loadPolicy(t, c)
 	for _, p := range c.Providers {
 		f.providers = append(f.providers, Provider{Spec: p.Spec})
 	}
 	for _, x := range c.Exchanges {
-		f.CreateExchange(x)
+		_, _ = f.Create("exchange", x)
 	}
 	for _, b := range c.Bindings {
-		f.CreateBinding(b)
+		_, _ = f.Create("binding", b)
 	}
 	for _, a := range c.Addresses {
 		orPanic(f.CreateAddress(a))
@@ -221,7 +220,7 @@ func deskFor(t *testing.T, c *config.Config) *Desk {
 		orPanic(f.CreateLinkRoute(l))
 	}
 	for _, l := range c.AutoLinks {
-		f.CreateAutoLink(l)
+		_, _ = f.Create("autoLink", l)
 	}
 	for _, l := range c.Logs {
 		orPanic(0, f.logs.Set(l.Setting))

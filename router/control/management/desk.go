@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"sluice/amqp/encoding"
-	"sluice/buffers"
 	"sluice/router/control/schema"
 )
 
@@ -34,9 +33,7 @@ type Desk struct {
 func NewDesk(r Router) *Desk {
 	d := &Desk{router: r, byName: make(map[string]*kind), made: make(map[*kind]map[string]bool), versions: versions{seed: maphash.MakeSeed()}}
 	d.now = time.Now
-	if m, ok := r.(interface{ Memory() *buffers.Pool }); ok {
-		d.retained.pool = m.Memory()
-	}
+	d.retained.pool = r.Memory()
 	made := map[string]*kind{}
 	for _, k := range []*kind{
 		d.trafficKind(), d.subscriptionKind(), d.certificateKind(), d.refusalKind(),

@@ -30,7 +30,7 @@ func (d *Desk) autoLinkKind() *kind {
 		if err != nil {
 			return "", err
 		}
-		return createIn(d, "autoLink", c.AutoLinks[0], d.router.CreateAutoLink)
+		return d.createNumbered("autoLink", c.AutoLinks[0])
 	}
 	k.remove = func(identity string) error { return d.router.DeleteAutoLink(numberOf(identity)) }
 	return k

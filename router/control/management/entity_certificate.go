@@ -9,11 +9,7 @@ import (
 )
 
 func (d *Desk) certificateKind() *kind {
-	r, ok := d.router.(interface{ LoadedCertificates() []tlsprofile.Loaded })
-	if !ok {
-		return newKind("certificate")
-	}
-	k := listedKind("certificate", r.LoadedCertificates, func(c *tlsprofile.Loaded) string {
+	k := listedKind("certificate", d.router.LoadedCertificates, func(c *tlsprofile.Loaded) string {
 		return fmt.Sprintf("certificate/%s/%s/%d", c.Profile, c.Usage, c.Index)
 	}, certificateValues)
 	k.named = func(name string) (string, bool) { return name, true }

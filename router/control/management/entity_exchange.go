@@ -28,7 +28,7 @@ func (d *Desk) exchangeKind() *kind {
 			"bindingCount": uint32(x.Bindings), "receivedCount": x.Received, "droppedCount": x.Dropped, "forwardedCount": x.Forwarded, "divertedCount": x.Diverted,
 		})
 	})
-	byAddress := finder(d, "exchange", "address", d.router.Exchanges, func(x *Exchange) string { return x.Address })
+	byAddress := finder(d, "exchange", "address", func(x *Exchange) string { return x.Address })
 	k.create = func(name string, a attributes) (string, error) {
 		if name == "" {
 			return "", badRequest("exchange requires a unique name: the request has no name")
@@ -44,7 +44,7 @@ func (d *Desk) exchangeKind() *kind {
 		if other, taken := byAddress(x.Address); taken {
 			return "", badRequest("duplicate exchange address: the exchange '%s' already has it", brief(other.Name))
 		}
-		return createIn(d, "exchange", x, d.router.CreateExchange)
+		return d.createNumbered("exchange", x)
 	}
 	k.remove = func(identity string) error { return d.router.DeleteExchange(numberOf(identity)) }
 	return k
@@ -78,7 +78,7 @@ func (d *Desk) bindingKind() *kind {
 		if d.router.Bound(b) {
 			return "", badRequest("exchange '%s' already has a binding with the same bindingKey and nextHopAddress", b.Exchange)
 		}
-		return createIn(d, "binding", b, d.router.CreateBinding)
+		return d.createNumbered("binding", b)
 	}
 	k.remove = func(identity string) error { return d.router.DeleteBinding(numberOf(identity)) }
 	return k

@@ -36,7 +36,7 @@ func (d *Desk) connectorKind() *kind {
 // endpoints are the listeners or the connectors. C is the configuration of one, and T adds its status.
 type endpoints[C, T any] struct {
 	section        string
-	store          entityStore // nil if the router has none
+	router         Entities
 	all            func() []T
 	where          func(match func(*C) bool) (T, bool)
 	create, remove func(C) error
@@ -95,16 +95,13 @@ func (s endpoints[C, T]) list() (list []endpoint[T]) {
 
 // first returns the first endpoint that matches, whose identity therefore has no number.
 func (s endpoints[C, T]) first(nameOrIdentity string, match func(host, port, name string) bool) (endpoint[T], bool) {
-	if s.store != nil {
-		key := endpointKey(s.section, nameOrIdentity)
-		v, found := s.store.Find(s.section, "key", key)
-		e, _ := v.(T)
-		if !found {
-			_, found = s.store.Find(s.section, "name", nameOrIdentity)
-		}
-		if c := s.config(&e); !found || v != nil && match(s.key(c)) {
-			return endpoint[T]{s.identity(c), &e}, found
-		}
+	v, found := s.router.Find(s.section, "key", endpointKey(s.section, nameOrIdentity))
+	indexed, _ := v.(T)
+	if !found {
+		_, found = s.router.Find(s.section, "name", nameOrIdentity)
+	}
+	if c := s.config(&indexed); !found || v != nil && match(s.key(c)) {
+		return endpoint[T]{s.identity(c), &indexed}, found
 	}
 	e, ok := s.where(func(c *C) bool { return match(s.key(c)) })
 	return endpoint[T]{s.identity(s.config(&e)), &e}, ok
@@ -131,7 +128,7 @@ func (s endpoints[C, T]) values(e *endpoint[T]) map[string]any {
 }
 
 func (s endpoints[C, T]) kind(d *Desk) *kind {
-	s.store, _ = d.router.(entityStore)
+	s.router = d.router
 	k := listedKind(s.section, s.list, func(e *endpoint[T]) string { return e.identity }, s.values)
 	lookUp(k, s.find, s.values)
 	k.named = func(name string) (string, bool) {

@@ -37,7 +37,7 @@ func (d *Desk) vhostKind() *kind {
 		return configured("vhost", v, map[string]any{"groups": config.AMQPValue(v.Written)}) // a map even if there are none
 	}
 	k := listedKind("vhost", d.router.Vhosts, func(v *config.Vhost) string { return prefix + v.Hostname }, values)
-	find := prefixed(prefix, finder(d, "vhost", "key", d.router.Vhosts, func(v *config.Vhost) string { return v.Hostname }))
+	find := prefixed(prefix, finder(d, "vhost", "key", func(v *config.Vhost) string { return v.Hostname }))
 	lookUp(k, find, values)
 	set := func(a attributes) (string, error) {
 		c, err := d.load("vhost", a)

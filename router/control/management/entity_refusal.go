@@ -8,11 +8,7 @@ import (
 )
 
 func (d *Desk) refusalKind() *kind {
-	r, ok := d.router.(interface{ Refusals() []measure.Refusal })
-	if !ok {
-		return newKind("refusal")
-	}
-	k := listedKind("refusal", r.Refusals, refusalIdentity, refusalValues)
+	k := listedKind("refusal", d.router.Refusals, refusalIdentity, refusalValues)
 	k.named = func(name string) (string, bool) { return name, true }
 	return k
 }

@@ -36,16 +36,14 @@ func (d *Desk) routerKind() *kind {
 		o := d.router.Overview()
 		changes := d.router.Changes()
 		v := routerValues(&c, &o, changes)
-		if r, ok := d.router.(interface{ SectionDigests() map[string]string }); ok && len(changes) > 0 {
+		if len(changes) > 0 {
 			digests := encoding.Map{}
-			for what, digest := range r.SectionDigests() {
+			for what, digest := range d.router.SectionDigests() {
 				digests = append(digests, encoding.MapEntry{Key: what, Value: digest})
 			}
 			v["sectionDigests"] = digests
 		}
-		if r, ok := d.router.(interface{ UnreachableRouters() []string }); ok {
-			v["unreachableRouters"] = texts(r.UnreachableRouters())
-		}
+		v["unreachableRouters"] = texts(d.router.UnreachableRouters())
 		return k.fill(to, routerID, v), true
 	}
 	k.named = func(name string) (string, bool) {

@@ -3,11 +3,7 @@ package management
 import "sluice/router/control/measure"
 
 func (d *Desk) subscriptionKind() *kind {
-	r, ok := d.router.(interface{ Subscriptions() []measure.Subscription })
-	if !ok {
-		return newKind("subscription")
-	}
-	return listedKind("subscription", r.Subscriptions, func(s *measure.Subscription) string { return "subscription/" + s.ID }, subscriptionValues)
+	return listedKind("subscription", d.router.Subscriptions, func(s *measure.Subscription) string { return "subscription/" + s.ID }, subscriptionValues)
 }
 
 func subscriptionValues(s *measure.Subscription) map[string]any {

@@ -10,15 +10,11 @@ import (
 )
 
 func (d *Desk) trafficKind() *kind {
-	r, ok := d.router.(interface{ Traffic() []traffic.Address })
-	if !ok {
-		return newKind("traffic")
-	}
-	k := listedKind("traffic", r.Traffic, trafficIdentity, trafficGetters.values)
+	k := listedKind("traffic", d.router.Traffic, trafficIdentity, trafficGetters.values)
 	k.named = func(name string) (string, bool) { return name, true }
 	meter := &trafficMeter{desk: d}
 	k.snapshot = func() *list {
-		rows := r.Traffic()
+		rows := d.router.Traffic()
 		return &list{
 			len: len(rows), bytes: sizeOf(rows), totals: meter.totals(rows),
 			identity: func(i int) string { return trafficIdentity(&rows[i]) },

@@ -10,11 +10,17 @@ import (
 
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
+	"sluice/buffers"
+	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
+	"sluice/router/control/management/trace"
 	"sluice/router/control/measure"
 	"sluice/router/control/policy"
+	"sluice/router/control/store"
+	"sluice/router/control/tlsprofile"
+	"sluice/router/forward/traffic"
 )
 
 // A fake is a Router that is only what a test says.
@@ -79,25 +85,106 @@ func newFake(t testing.TB) *fake {
 		next:       1,
 		logs:       logging.Discard(),
 	}
-	f.Book, _, _ = policy.Begin(config.Default("h"))
+	f.loadPolicy(t, config.Default("h"))
 	t.Cleanup(f.logs.Close)
 	return f
 }
 
 func (f *fake) AutoLinks() []AutoLink { return f.autoLinks }
-func (f *fake) CreateAutoLink(l config.AutoLink) uint64 {
-	id := uint64(len(f.autoLinks) + 1)
-	f.autoLinks = append(f.autoLinks, AutoLink{AutoLink: l, ID: id, Oper: "inactive"})
-	return id
+func (f *fake) Create(section string, entity any) (uint64, error) {
+	switch e := entity.(type) {
+	case config.AutoLink:
+		f.autoLinks = append(f.autoLinks, AutoLink{AutoLink: e, ID: uint64(len(f.autoLinks) + 1), Oper: "inactive"})
+		return uint64(len(f.autoLinks)), nil
+	case config.Exchange:
+		f.exchanges = append(f.exchanges, Exchange{Exchange: e, ID: uint64(len(f.exchanges) + 1)})
+		return uint64(len(f.exchanges)), nil
+	case config.Binding:
+		f.bindings = append(f.bindings, Binding{Binding: e, ID: uint64(len(f.bindings) + 1)})
+		return uint64(len(f.bindings)), nil
+	}
+	return 0, fmt.Errorf("cannot create a %s from a %T", section, entity)
 }
+
+// indexes holds an entity's value for each index of package store. An empty value is not indexed.
+type indexes struct {
+	id                 uint64
+	name, key, address string
+}
+
+// search returns the first entity that has a value in the index by.
+func search[T any](list []T, by, value string, of func(*T) indexes) (any, bool) {
+	for i := range list {
+		x := of(&list[i])
+		if value != "" && value == map[string]string{"id": identityOf(x.id), "name": x.name, "key": x.key, "address": x.address}[by] {
+			return list[i], true
+		}
+	}
+	return nil, false
+}
+
+func (f *fake) Find(section, by, value string) (any, bool) {
+	switch section {
+	case "listener":
+		return search(f.listeners, by, value, func(l *config.Listener) indexes { return indexes{name: l.Name, key: l.Key()} })
+	case "connector":
+		if c, ok := search(f.connectors, by, value, func(c *config.Connector) indexes { return indexes{name: c.Name, key: c.Key()} }); ok {
+			return connecting(c.(config.Connector)), true
+		}
+		return nil, false
+	case "proxyProfile":
+		return search(f.proxies, by, value, func(p *config.ProxyProfile) indexes { return indexes{key: p.Name} })
+	case "vhost":
+		return search(f.Vhosts(), by, value, func(v *config.Vhost) indexes { return indexes{key: v.Hostname} })
+	case "autoLink":
+		return search(f.autoLinks, by, value, func(l *AutoLink) indexes { return indexes{id: l.ID, name: l.Name} })
+	case "exchange":
+		return search(f.exchanges, by, value, func(x *Exchange) indexes { return indexes{id: x.ID, name: x.Name, address: x.Address} })
+	case "linkRoute":
+		configured := slices.DeleteFunc(slices.Clone(f.linkRoutes), func(l LinkRoute) bool { return l.Client != 0 })
+		return search(configured, by, value, func(l *LinkRoute) indexes { return indexes{id: l.ID, name: l.Name} })
+	}
+	panic("the fake has no index for " + section)
+}
+
+// A fake has nothing to report and no files. See the type reporting for one that has.
+
+func (f *fake) Memory() *buffers.Pool                                { return nil }
+func (f *fake) Confined() bool                                       { return false }
+func (f *fake) Traffic() []traffic.Address                           { return nil }
+func (f *fake) Balance() (none links.BalanceCounts)                  { return none }
+func (f *fake) Subscriptions() []measure.Subscription                { return nil }
+func (f *fake) Refusals() []measure.Refusal                          { return nil }
+func (f *fake) LoadedCertificates() []tlsprofile.Loaded              { return nil }
+func (f *fake) UnreachableRouters() []string                         { return nil }
+func (f *fake) LoginsJSON() ([]byte, error)                          { return []byte("[]"), nil }
+func (f *fake) Trace(*trace.Query, *trace.Arrival, *trace.Step, int) {}
+func (f *fake) ReloadFiles(bool) *ReloadResult                       { return nil }
+func (f *fake) SectionDigests() map[string]string                    { return nil }
+func (f *fake) PendingAddresses([]string) (_, _ []string, err error) { return nil, nil, nil }
+func (f *fake) StopAddresses([]string) ([]int64, error)              { return nil, nil }
+func (f *fake) CountJobs([]string) int64                             { return 0 }
+func (f *fake) SwitchAddresses([]string) error                       { return nil }
+func (f *fake) ResumeAddresses([]string) error                       { return nil }
+
+// loadPolicy replaces the fake's policy and vhosts with those of c.
+func (f *fake) loadPolicy(t testing.TB, c *config.Config) {
+	t.Helper()
+	s := store.New()
+	f.Book = policy.NewBook(s)
+	if _, err := s.Load(c, s.Policy, s.Vhosts); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func connecting(c config.Connector) Connector {
+	return Connector{Connector: c, Status: "CONNECTING", Message: "refused", FailoverURLs: []string{"amqp://127.0.0.1:22090"}}
+}
+
 func (f *fake) Exchanges() []Exchange       { return f.exchanges }
 func (f *fake) Bindings() []Binding         { f.lists++; return f.bindings }
 func (f *fake) DeleteExchange(uint64) error { return ErrNotFound }
 func (f *fake) DeleteBinding(uint64) error  { return ErrNotFound }
-func (f *fake) CreateExchange(x config.Exchange) uint64 {
-	f.exchanges = append(f.exchanges, Exchange{Exchange: x, ID: uint64(len(f.exchanges) + 1)})
-	return uint64(len(f.exchanges))
-}
 func (f *fake) Binding(id uint64) (b Binding, ok bool) {
 	if ok = id > 0 && id <= uint64(len(f.bindings)); ok {
 		b = f.bindings[id-1]
@@ -109,10 +196,6 @@ func (f *fake) BindingNamed(name string) (id uint64, ok bool) {
 	return uint64(i + 1), i >= 0
 }
 func (f *fake) Bound(config.Binding) bool { return false }
-func (f *fake) CreateBinding(b config.Binding) uint64 {
-	f.bindings = append(f.bindings, Binding{Binding: b, ID: uint64(len(f.bindings) + 1)})
-	return uint64(len(f.bindings))
-}
 func (f *fake) DeleteAutoLink(id uint64) error {
 	n := len(f.autoLinks)
 	if f.autoLinks = slices.DeleteFunc(f.autoLinks, func(l AutoLink) bool { return l.ID == id }); len(f.autoLinks) == n {
@@ -216,7 +299,7 @@ func (f *fake) DeleteListener(l config.Listener) error {
 func (f *fake) ConnectorWhere(match func(*config.Connector) bool) (Connector, bool) {
 	for i, c := range f.connectors {
 		if match(&f.connectors[i]) {
-			return Connector{Connector: c, Status: "CONNECTING", Message: "refused", FailoverURLs: []string{"amqp://127.0.0.1:22090"}}, true
+			return connecting(c), true
 		}
 	}
 	return Connector{}, false
@@ -224,7 +307,7 @@ func (f *fake) ConnectorWhere(match func(*config.Connector) bool) (Connector, bo
 func (f *fake) Connectors() (list []Connector) {
 	f.lists++
 	for _, c := range f.connectors {
-		list = append(list, Connector{Connector: c, Status: "CONNECTING", Message: "refused", FailoverURLs: []string{"amqp://127.0.0.1:22090"}})
+		list = append(list, connecting(c))
 	}
 	return list
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"sluice/amqp/encoding"
+	"sluice/buffers"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
 )
@@ -16,9 +17,10 @@ type fileRouter struct {
 	logs   *logging.Logs
 }
 
-func (r fileRouter) Self() config.Router { return config.Router{ManagementFileAccess: r.access} }
-func (r fileRouter) Logs() *logging.Logs { return r.logs }
-func (r fileRouter) LogsChanged()        {}
+func (r fileRouter) Self() config.Router   { return config.Router{ManagementFileAccess: r.access} }
+func (r fileRouter) Logs() *logging.Logs   { return r.logs }
+func (r fileRouter) LogsChanged()          {}
+func (r fileRouter) Memory() *buffers.Pool { return nil }
 
 func TestRemoteCreateCannotNameFiles(t *testing.T) {
 	d := NewDesk(fileRouter{})

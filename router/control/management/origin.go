@@ -120,8 +120,7 @@ func (l *originLookups) managementOf(class address.Class, router string) string 
 	if class == address.Edge {
 		prefix = "_edge/"
 	}
-	r, ok := l.links.agent.desk.router.(interface{ Confined() bool })
-	if ok && r.Confined() {
+	if l.links.agent.desk.router.Confined() {
 		name = address.ManagementDenied
 	}
 	return prefix + router + "/" + name

@@ -6,24 +6,8 @@ import (
 	"sluice/amqp/encoding"
 )
 
-// A reattacher completes changes of address settings; see package reattach.
-type reattacher interface {
-	// PendingAddresses returns the addresses among names that have a pending change, and the exchanges that feed them. Empty
-	// names mean all addresses.
-	PendingAddresses(names []string) (pending, exchanges []string, err error)
-	StopAddresses(names []string) (left []int64, err error)
-	// CountJobs returns how many jobs SwitchAddresses would drop that no sender will resend.
-	CountJobs(names []string) int64
-	SwitchAddresses(names []string) error
-	ResumeAddresses(names []string) error
-}
-
 // reattach answers REATTACH, which is one step of "sluice manage reattach".
 func (d *Desk) reattach(q *request) (*reply, error) {
-	r, ok := d.router.(reattacher)
-	if !ok {
-		return nil, notImplemented("this router cannot reattach links")
-	}
 	names, err := addressList(q.body)
 	if err != nil {
 		return nil, err
@@ -32,23 +16,23 @@ func (d *Desk) reattach(q *request) (*reply, error) {
 	switch step, _ := text(q.property("step")); step {
 	case "list":
 		var pending, exchanges []string
-		pending, exchanges, err = r.PendingAddresses(names)
+		pending, exchanges, err = d.router.PendingAddresses(names)
 		result = encoding.Map{{Key: "pending", Value: texts(pending)}, {Key: "exchanges", Value: texts(exchanges)}}
 		if len(names) > 0 {
-			result = append(result, encoding.MapEntry{Key: "jobs", Value: r.CountJobs(names)})
+			result = append(result, encoding.MapEntry{Key: "jobs", Value: d.router.CountJobs(names)})
 		}
 	case "stop":
 		var left []int64
-		left, err = r.StopAddresses(names)
+		left, err = d.router.StopAddresses(names)
 		for i, n := range left {
 			if n > 0 {
 				result = append(result, encoding.MapEntry{Key: names[i], Value: n})
 			}
 		}
 	case "switch":
-		err = r.SwitchAddresses(names)
+		err = d.router.SwitchAddresses(names)
 	case "resume":
-		err = r.ResumeAddresses(names)
+		err = d.router.ResumeAddresses(names)
 	default:
 		return nil, badRequest("'step' must be list, stop, switch or resume; \"sluice manage reattach\" performs all of them")
 	}

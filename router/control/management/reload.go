@@ -12,13 +12,6 @@ import (
 	"sluice/router/control/files"
 )
 
-// A reloader reads its configuration files again. At a site, the reply to RELOAD also identifies a file with the error texts
-// that managementFileAccess withholds, so that a command that can read the site's directory can show them.
-type reloader interface {
-	// ReloadFiles returns nil if the router has no configuration files.
-	ReloadFiles(fileAccess bool) *ReloadResult
-}
-
 // A ReloadResult is the outcome of RELOAD.
 type ReloadResult struct {
 	Applied, Failed, Restart []string
@@ -32,13 +25,12 @@ const maxPendingNames = 20
 var errNoFiles = badRequest("this router is embedded in a program that gives it no configuration files to reload; change it through that program")
 
 // reload answers RELOAD. A configuration that is refused is a result like any other, so its status is 200.
+//
+// At a site, the reply also identifies a file with the error texts that managementFileAccess withholds, so that a command that
+// can read the site's directory can show them.
 func (d *Desk) reload(q *request) (*reply, error) {
-	r, ok := d.router.(reloader)
-	if !ok {
-		return nil, errNoFiles
-	}
 	fileAccess := d.mayNameFiles(q, "") == nil
-	result := r.ReloadFiles(fileAccess)
+	result := d.router.ReloadFiles(fileAccess)
 	if result == nil {
 		return nil, errNoFiles
 	}
@@ -65,10 +57,7 @@ func (d *Desk) reload(q *request) (*reply, error) {
 		}
 		list = append(list, entry)
 	}
-	var pending []string
-	if r, ok := d.router.(reattacher); ok {
-		pending, _, _ = r.PendingAddresses(nil) // fails only at shutdown
-	}
+	pending, _, _ := d.router.PendingAddresses(nil) // fails only at shutdown
 	return value(statusOK, append(encoding.Map{
 		{Key: "reloaded", Value: result.Err == nil}, {Key: "applied", Value: texts(result.Applied)}, {Key: "failed", Value: texts(result.Failed)},
 		{Key: "restart", Value: texts(result.Restart)}, {Key: "problems", Value: list},

@@ -5,11 +5,16 @@ import (
 	"time"
 
 	"sluice/amqp/encoding"
+	"sluice/buffers"
+	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
+	"sluice/router/control/management/trace"
 	"sluice/router/control/measure"
 	"sluice/router/control/oauth"
 	"sluice/router/control/policy"
+	"sluice/router/control/tlsprofile"
+	"sluice/router/forward/traffic"
 )
 
 // A Router is what is managed. Its methods may be called from any goroutine and
@@ -18,10 +23,12 @@ import (
 // looks at it.
 type Router interface {
 	State
+	Reports
 	Entities
 	Rules
 	Brokers
 	Policies
+	Reloader
 }
 
 // State is what the router does now: its connections, links and addresses, and the
@@ -60,6 +67,48 @@ type State interface {
 	Forget(router string) bool
 	// Pools are those of buffers, the smallest first.
 	Pools() []Pool
+	// Memory returns the pool that is charged for the rows that management retains between requests.
+	Memory() *buffers.Pool
+	// Confined reports whether this is an edge router that may not use the management of other routers.
+	Confined() bool
+}
+
+// Reports are the read-only views that sluice adds to the entities of Qpid Dispatch.
+type Reports interface {
+	// Traffic returns the addresses that clients and brokers use at this router, sorted by name.
+	Traffic() []traffic.Address
+	// Balance returns the outcomes of messages, summed over all addresses that the router has ever had.
+	Balance() links.BalanceCounts
+	// Subscriptions returns the shared subscriptions that the router knows of, and the other subscriptions of its own clients.
+	Subscriptions() []measure.Subscription
+	// Refusals returns the recent refusals, the most frequent first.
+	Refusals() []measure.Refusal
+	// LoadedCertificates returns the certificates of all TLS profiles.
+	LoadedCertificates() []tlsprofile.Loaded
+	// UnreachableRouters returns the IDs of the routers that may hold messages, and that this router cannot reach.
+	UnreachableRouters() []string
+	// LoginsJSON describes the open connections, for "check --diff".
+	LoginsJSON() ([]byte, error)
+	// Trace fills in this router's step of a trace. It is a [trace.Tracer].
+	Trace(q *trace.Query, at *trace.Arrival, s *trace.Step, room int)
+}
+
+// A Reloader reads the configuration files again, and completes the changes of address settings that a reload has left
+// pending; see package reattach.
+type Reloader interface {
+	// ReloadFiles returns nil if the router has no configuration files.
+	ReloadFiles(fileAccess bool) *ReloadResult
+	// SectionDigests identifies the sections that management has overridden, for "check --diff".
+	SectionDigests() map[string]string
+
+	// PendingAddresses returns the addresses among names that have a pending change, and the exchanges that feed them. Empty
+	// names mean all addresses.
+	PendingAddresses(names []string) (pending, exchanges []string, err error)
+	StopAddresses(names []string) (left []int64, err error)
+	// CountJobs returns how many jobs SwitchAddresses would drop that no sender will resend.
+	CountJobs(names []string) int64
+	SwitchAddresses(names []string) error
+	ResumeAddresses(names []string) error
 }
 
 // A Provider is an identity provider, and what has come of fetching its keys.
@@ -71,6 +120,12 @@ type Provider struct {
 
 // Entities are those of the configuration, but for addresses, and the logs.
 type Entities interface {
+	// Find returns an entity of a section type by "id", "name", "key" or "address". The result has the element type of the
+	// method that lists such entities.
+	Find(section, by, value string) (any, bool)
+	// Create adds an auto-link, an exchange or a binding, which is given as its type of package config.
+	Create(section string, entity any) (id uint64, err error)
+
 	Listeners() []config.Listener
 	// ListenerWhere returns the first one that matches. Match must not call the router.
 	ListenerWhere(match func(*config.Listener) bool) (l config.Listener, ok bool)
@@ -87,6 +142,10 @@ type Entities interface {
 	SSLProfile(name string) (p config.SSLProfile, ok bool)
 	CreateSSLProfile(config.SSLProfile) error
 	DeleteSSLProfile(name string) error
+
+	ProxyProfiles() []config.ProxyProfile
+	CreateProxyProfile(config.ProxyProfile) error
+	DeleteProxyProfile(name string) error
 
 	AuthServices() []config.AuthService
 	AuthService(name string) (s config.AuthService, ok bool)
@@ -131,19 +190,16 @@ type Rules interface {
 type Brokers interface {
 	// AutoLinks are all, by number.
 	AutoLinks() []AutoLink
-	CreateAutoLink(config.AutoLink) (id uint64)
 	DeleteAutoLink(id uint64) error
 
 	// Exchanges and Bindings are all, by number. Whoever creates one has checked it against
 	// the others. An exchange is deleted with its bindings.
 	Exchanges() []Exchange
-	CreateExchange(config.Exchange) (id uint64)
 	DeleteExchange(id uint64) error
 	Bindings() []Binding
 	Binding(id uint64) (b Binding, ok bool)
 	BindingNamed(name string) (id uint64, ok bool)
 	Bound(config.Binding) bool // there is one that does the same
-	CreateBinding(config.Binding) (id uint64)
 	DeleteBinding(id uint64) error
 }
 

@@ -18,11 +18,6 @@ import (
 	"sluice/router/control/policy"
 )
 
-// A tracer knows a router's part of a trace. See trace.Tracer.
-type tracer interface {
-	Trace(q *trace.Query, at *trace.Arrival, s *trace.Step, room int)
-}
-
 // members is a map in the body of a request. A member of the wrong type counts as absent.
 type members encoding.Map
 
@@ -42,10 +37,6 @@ func (m members) text(key string) string {
 
 // getTrace answers the three requests of GET-TRACE: a query, a question, and the answers of a round.
 func (d *Desk) getTrace(q *request) (*reply, error) {
-	r, ok := d.router.(tracer)
-	if !ok {
-		return nil, notImplemented("this router cannot trace")
-	}
 	m, err := q.bodyMap()
 	if err != nil {
 		return nil, err
@@ -53,7 +44,7 @@ func (d *Desk) getTrace(q *request) (*reply, error) {
 	var round trace.Round
 	switch body := members(m); {
 	case body.get("question") != nil:
-		answer, err := trace.Reply(body.text("question"), r.Trace)
+		answer, err := trace.Reply(body.text("question"), d.router.Trace)
 		if err != nil {
 			return nil, badRequest("%v", err)
 		}
@@ -61,7 +52,7 @@ func (d *Desk) getTrace(q *request) (*reply, error) {
 	case body.get("state") != nil:
 		round, err = trace.Continue(body.text("state"), traceAnswers(body.get("answers")))
 	default:
-		round, err = d.beginTrace(body, r)
+		round, err = d.beginTrace(body)
 	}
 	if err != nil {
 		return nil, badRequest("%v", err)
@@ -94,7 +85,7 @@ func traceAnswers(v any) (answers []trace.Answer) {
 	return answers
 }
 
-func (d *Desk) beginTrace(body members, r tracer) (trace.Round, error) {
+func (d *Desk) beginTrace(body members) (trace.Round, error) {
 	q := trace.Query{Address: body.text("address"), Anonymous: body.get("anonymous") == true, Limit: trace.DefaultLimit}
 	if q.Address == "" || len(q.Address) > trace.MaxAddress {
 		return trace.Round{}, fmt.Errorf("'address' must be a string of 1 to %d bytes", trace.MaxAddress)
@@ -124,7 +115,7 @@ func (d *Desk) beginTrace(body members, r tracer) (trace.Round, error) {
 	if sender == nil && d.router.PolicyKeeper().Rules().Enabled() {
 		root.Detail = "access rules not checked, since no user is given"
 	}
-	return trace.Begin(q, root, sender, r.Trace), nil
+	return trace.Begin(q, root, sender, d.router.Trace), nil
 }
 
 // traceAccess applies the policy to the sender, if the query names one. It shows no more than the vhost entities do.

@@ -54,11 +54,7 @@ func (m *trafficMeter) totals(rows []traffic.Address) func() encoding.Map {
 
 // balance returns the router's own totals of message outcomes, which need no readings.
 func (m *trafficMeter) balance() encoding.Map {
-	r, ok := m.desk.router.(interface{ Balance() links.BalanceCounts })
-	if !ok {
-		return nil
-	}
-	sum := r.Balance()
+	sum := m.desk.router.Balance()
 	totals := encoding.Map{{Key: "underWay", Value: uint64(sum.UnderWay())}}
 	for f := range links.Fates {
 		totals = append(totals, encoding.Map{{Key: f.String(), Value: sum.Ended[f]}}...)

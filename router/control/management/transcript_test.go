@@ -102,7 +102,7 @@ func (x *transcript) query(typ string, names ...any) {
 	x.record("QUERY, entityType="+typ, columns(names...), "results")
 }
 
-// reporting adds the optional methods of a Router to a fake.
+// reporting is a fake that has something to report, and records the steps of REATTACH.
 type reporting struct {
 	*fake
 	traffic  []traffic.Address
@@ -158,7 +158,6 @@ func (*reporting) Balance() links.BalanceCounts { return testBalance() }
 func (*reporting) SectionDigests() map[string]string {
 	return map[string]string{"listener extra": "d1"}
 }
-func (*reporting) LoginsJSON() ([]byte, error)   { return []byte("[]"), nil }
 func (r *reporting) Traffic() []traffic.Address  { return r.traffic }
 func (r *reporting) Problems() []measure.Problem { return r.problems }
 func (r *reporting) Changes() []string           { return r.changes }
@@ -391,12 +390,7 @@ func TestTranscriptOfPolicy(t *testing.T) {
 	transcribe(t, "policy.txt", func(x *transcript, f *reporting) {
 		c := config.Default("h")
 		c.Policy.Enabled = true
-		f.Book, _, _ = policy.Begin(c)
-		x.desk = NewDesk(f.fake)
-		x.do("GET-LOGINS")
-		x.do("GET-TRACE")
-		x.do("RELOAD")
-		x.record("REATTACH, step=list", []any{})
+		f.loadPolicy(t, c)
 
 		group := m("users", amqp.Symbol("bob"), "remoteHosts", "*", "maxSessions", uint32(2))
 		x.record("CREATE, type=vhost", m("hostname", "v", "maxConnections", int32(2), "groups", m("g", group)), "identity", "maxConnections")

@@ -14,7 +14,7 @@ func BenchmarkLoad(b *testing.B) {
 	for _, n := range []int{1000, 10_000, 50_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			vhost := config.Vhost{Hostname: "$default", MaxConnections: n, PerUser: n, PerHost: n, Groups: []config.Group{groupOf("all", "*")}}
-			book, k, err := Begin(&config.Config{Policy: config.Policy{Enabled: true, DefaultVhost: "$default"}, Vhosts: []config.Vhost{vhost}})
+			book, k, err := begin(&config.Config{Policy: config.Policy{Enabled: true, DefaultVhost: "$default"}, Vhosts: []config.Vhost{vhost}})
 			if err != nil {
 				b.Fatal(err)
 			}

@@ -199,7 +199,7 @@ func TestRules_TenantsAndEntries(t *testing.T) {
 
 func TestBook_HostnamePatterns(t *testing.T) {
 	c := configOf(t, `policy: {enableVhostPolicy: true, enableVhostNamePatterns: true}`+"\n"+`vhost: [{hostname: "*.org"}, {hostname: "#"}, {hostname: ""}]`)
-	b, k, err := Begin(c)
+	b, k, err := begin(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -224,11 +224,11 @@ func TestBook_PolicyOfTenantsIsNotLostByAccident(t *testing.T) {
 		before, after string
 		refused       bool
 	}{{tenant, plain, true}, {tenant, "policy: {enableVhostPolicy: false}\n" + plain, false}, {plain, "router: {}", false}, {tenant, policyOn, false}} {
-		b, _, err := Begin(configOf(t, policyOn+c.before))
+		b, _, err := begin(configOf(t, policyOn+c.before))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := b.Load(configOf(t, c.after)); (err != nil) != c.refused {
+		if err := b.load(configOf(t, c.after)); (err != nil) != c.refused {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

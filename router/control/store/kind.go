@@ -30,7 +30,7 @@ type kind interface {
 }
 
 // options are the flags of a Type, which its owner may change after Add.
-type options struct{ InPlace, Cascade, Lenient, SharedKeys, Renumber, HasRefs bool }
+type options struct{ InPlace, Cascade, SharedKeys, Renumber, HasRefs bool }
 
 // Add adds a table to a store that is not in use yet.
 func Add[T any](s *Store, typ Type[T]) *Table[T] {
@@ -64,7 +64,7 @@ type kindOf[T any] struct{ t *Table[T] }
 
 func (k kindOf[T]) options() options {
 	t := k.t
-	return options{t.InPlace, t.Cascade, t.Lenient, t.SharedKeys, t.Renumber, t.Refs != nil}
+	return options{t.InPlace, t.Cascade, t.SharedKeys, t.Renumber, t.Refs != nil}
 }
 
 func (k kindOf[T]) values(c *config.Config) (list []any) {

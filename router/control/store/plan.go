@@ -155,7 +155,7 @@ func (t *table) validate(tx *Tx) error {
 		}
 		tx.outcomes[self] = outcome{&s.New.Live, !t.kind.options().InPlace}
 		for _, r := range t.kind.refs(s.New.value) {
-			if _, ok := tx.Lookup(r); !ok && !t.kind.options().Lenient {
+			if _, ok := tx.Lookup(r); !ok {
 				return t.failed(tx, s, &RefError{self, r, false})
 			}
 		}

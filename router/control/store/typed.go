@@ -20,7 +20,6 @@ type Type[T any] struct {
 
 	InPlace    bool // a change restarts neither the entity nor its dependents
 	Cascade    bool // removing an entity that they refer to removes them too, instead of failing
-	Lenient    bool // references may dangle; never set in a router
 	SharedKeys bool // unrelated entities without a name may have the same key
 	Renumber   bool // a replacement gets a new ID
 }

@@ -21,7 +21,7 @@ func equal[T any](t *testing.T, what string, got, want T) {
 func TestViewsShowSettingsAndCounts(t *testing.T) {
 	x := start()
 	exchange, binding := config.Exchange{Name: "x", Address: "x"}, config.Binding{Name: "b", Exchange: "x", Key: "a", NextHop: "q"}
-	exchangeID, bindingID := x.CreateExchange(exchange), x.CreateBinding(binding)
+	exchangeID, bindingID := create(t, x.store.Exchanges, exchange), create(t, x.store.Bindings, binding)
 	r := x.store.Exchanges.Get(exchangeID).Live.(*running)
 	r.Received.Add(9)
 	r.Forwarded.Add(4)
@@ -53,15 +53,15 @@ func TestReloadChangesWhereMessagesGo(t *testing.T) {
 		equal(t, "bindings for "+subject, matched, want)
 		equal(t, "alternate", alternate, wantAlternate)
 	}
-	x.Load(c)
+	load(t, x, c)
 	check("a", []preview.Binding{{Key: "a", To: "q", Phase: '3'}}, &preview.Binding{To: "other", Phase: '2'})
 
 	x.store.Bindings.Get(x.Bindings()[0].ID).Live.(*bound).in.Matched.Add(5)
 	c.Exchanges = []config.Exchange{{Name: "x", Address: "x", Phase: 1}}
-	x.Load(c)
+	load(t, x, c)
 	equal(t, "count after a change of the exchange", x.Bindings()[0].Matched, 5)
 	c.Bindings = []config.Binding{{Name: "a", Exchange: "x", Key: "c", NextHop: "r"}, c.Bindings[1]}
-	x.Load(c)
+	load(t, x, c)
 	for _, b := range x.Bindings() {
 		equal(t, "count after a change of the binding", b.Matched, 0)
 	}

@@ -16,7 +16,7 @@ func mobile(text string) address.Address { return address.Parse(text, address.Id
 func TestAddresses_ManagedOverReload(t *testing.T) {
 	file := load(t, "address {\nname: a\nprefix: a\ndistribution: multicast\n}\naddress {\nprefix: b\ndistribution: closest\n}\n")
 	made := load(t, "address {\nname: c\nprefix: c\ndistribution: multicast\n}\n").Addresses[0]
-	r := New(file)
+	r := FromConfig(file)
 	id, err := r.CreateAddress(made)
 	if err != nil || id != 3 {
 		t.Fatal(id, err)
@@ -57,7 +57,7 @@ func TestAddresses_ManagedOverReload(t *testing.T) {
 
 // Requests find management whatever is said of addresses.
 func TestAddresses_Management(t *testing.T) {
-	r := New(load(t, "router {\ndefaultDistribution: unavailable\n}\naddress {\npattern: \"#\"\ndistribution: multicast\n}\n"))
+	r := FromConfig(load(t, "router {\ndefaultDistribution: unavailable\n}\naddress {\npattern: \"#\"\ndistribution: multicast\n}\n"))
 	for _, text := range []string{"$management", "_local/$management", "_topo/0/R/$management"} {
 		if d := r.Of(mobile(text)).Distribution; d != forward.Closest {
 			t.Errorf("%s is %v", text, d)

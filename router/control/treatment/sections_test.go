@@ -17,7 +17,7 @@ import (
 )
 
 func TestRules_FollowTheFiles(t *testing.T) {
-	r := New(load(t, "address {\nprefix: q\npriority: 2\nredeliver: yes\n}\naddress {\nprefix: t\ndistribution: topic\n}\naddress {\nprefix: w\nwaypoint: yes\n}\n"))
+	r := FromConfig(load(t, "address {\nprefix: q\npriority: 2\nredeliver: yes\n}\naddress {\nprefix: t\ndistribution: topic\n}\naddress {\nprefix: w\nwaypoint: yes\n}\n"))
 	check := func(topics bool, want map[string]drift.Rule) {
 		t.Helper()
 		var got map[string]drift.Rule
@@ -76,7 +76,7 @@ func TestDriftOptions_WholeBytes(t *testing.T) {
 
 // A subscription has the limits of its topic, and never those of a section for queues.
 func TestRules_TopicsAndSubscriptions(t *testing.T) {
-	r := New(load(t, "router {\ndefaultDistribution: topic\n}\naddress {\nprefix: t\ndistribution: topic\npriority: 1\n}\naddress {\nprefix: q\npriority: 2\n}\n"))
+	r := FromConfig(load(t, "router {\ndefaultDistribution: topic\n}\naddress {\nprefix: t\ndistribution: topic\npriority: 1\n}\naddress {\nprefix: q\npriority: 2\n}\n"))
 	hidden := func(s subscription.Spec) address.Address {
 		return address.Address{Class: address.Mobile, Text: s.Name()}
 	}

@@ -24,7 +24,7 @@ var header = []byte("AMQP")
 const notForAMQP = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\nContent-Length: 78\r\n\r\n" +
 	"This port is for HTTP and for AMQP over WebSocket. Use another port for AMQP.\n"
 
-// NetConn returns the socket.
+// NetConn returns the socket. The layers above find it by type assertion, as they do for a tls.Conn.
 func (c *notAMQP) NetConn() net.Conn { return c.Conn }
 
 func (c *notAMQP) Read(p []byte) (int, error) {

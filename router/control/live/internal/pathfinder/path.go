@@ -252,7 +252,7 @@ func (t *pathFinder) addressStep(parent *trace.Step, kind string, a *forward.Add
 			s.Detail += fmt.Sprintf(", phase %c", name.Phase)
 		}
 	}
-	queue, _ := a.Preview().WorkQueue().(*traffic.WorkQueue)
+	queue := a.Preview().WorkQueue()
 	if queue != nil {
 		s.Detail = workQueueDetail(queue, a.Distribution)
 	}

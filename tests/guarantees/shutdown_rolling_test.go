@@ -76,7 +76,14 @@ type rollout struct {
 }
 
 func TestShutdown_RollingRestart(t *testing.T) {
+	const stuckDeadLetter = 969 // a large dead letter has only partly reached the next router when an edge router stops
+	seeds := []int{stuckDeadLetter}
 	for seed := range *rollingSeeds {
+		if seed != stuckDeadLetter {
+			seeds = append(seeds, seed)
+		}
+	}
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(uint64(seed), 0))
 			p := path{routers: strings.Split(oneOf(rng, "A-E1", "A-B", "A-B", "A-B-C", "A-B-C"), "-"), configure: withLoadedQueues}

@@ -34,6 +34,11 @@ func (r *rescue) leaveJobs(selects func(*queue) bool) (unanswered bool) {
 
 func everyQueue(*queue) bool { return true }
 
+// requeueStuck takes back the large jobs that another router was asked to inherit, and cannot, because it has only a part of them.
+func (r *rescue) requeueStuck() {
+	eachSender(r.state, func(s *links.Sender) { s.RequeueStuckJobs(func(a links.Address) { r.noteTakenBack(s, a) }) })
+}
+
 // requeue returns the unsettled jobs for which selects is true to their queues. The hop is nil unless the job has been offered.
 // Each worker keeps its oldest jobs of a queue, as many as keeps returns.
 func (r *rescue) requeue(selects func(*links.Sender, *queue, *links.Hop) bool, keeps func(*queue, *links.Outlet) int) {
@@ -42,13 +47,16 @@ func (r *rescue) requeue(selects func(*links.Sender, *queue, *links.Hop) bool, k
 			return r.queues[a] != nil && selects(s, r.queues[a], heir)
 		}
 		keep := func(a links.Address, worker *links.Outlet) int { return keeps(r.queues[a], worker) }
-		s.RequeueJobs(isSelected, keep, func(a links.Address) {
-			r.queues[a].takenBack++
-			if s.Peer().Router {
-				r.queues[a].recalled++
-			}
-		})
+		s.RequeueJobs(isSelected, keep, func(a links.Address) { r.noteTakenBack(s, a) })
 	})
+}
+
+// noteTakenBack counts a job that has returned from the link to its queue.
+func (r *rescue) noteTakenBack(from *links.Sender, a links.Address) {
+	r.queues[a].takenBack++
+	if from.Peer().Router {
+		r.queues[a].recalled++
+	}
 }
 
 func keepsNone(*queue, *links.Outlet) int { return 0 }

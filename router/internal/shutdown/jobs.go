@@ -159,7 +159,7 @@ func (r *rescue) reviewOffers(now time.Time) {
 	case recalling:
 		patience = r.times.scaled(recallTime) / 3
 	case final:
-		patience = r.times.handOver.Sub(r.times.withdraw) / 3
+		patience = r.times.finalPatience()
 	}
 	stalled := make(map[*links.Hop]bool)
 	for _, q := range r.queues {

@@ -140,9 +140,13 @@ func (s *shutdown) handOver() {
 			s.part(c)
 		}
 	}
-	busyAt := time.Now() // the jobs of a connection return only when it has ended
+	began := time.Now()
+	busyAt := began // the jobs of a connection return only when it has ended
 	until(s.times.handOver, func() bool {
 		s.jobs.setNeighbours(s.Neighbours())
+		if time.Since(began) >= s.times.finalPatience() {
+			s.jobs.requeueStuck()
+		}
 		s.jobs.step(false)
 		unanswered := s.jobs.leaveJobs(everyQueue)
 		if unanswered || s.jobs.hasJobsToOffer() {

@@ -50,6 +50,9 @@ func (t timetable) scaled(d time.Duration) time.Duration { return min(d, t.drain
 // recall returns the beginning of the stage recalling.
 func (t timetable) recall() time.Time { return t.drain.Add(-t.scaled(recallTime)) }
 
+// finalPatience is how long the phase "hand over" waits for another router's answer before it tries another way.
+func (t timetable) finalPatience() time.Duration { return t.handOver.Sub(t.withdraw) / 3 }
+
 // stageAt returns the stage at a time before the phase "hand over".
 func (t timetable) stageAt(now time.Time) stage {
 	elapsed := now.Sub(t.began)

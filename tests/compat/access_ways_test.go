@@ -112,11 +112,15 @@ func tryRoutedShare(c *cell) string {
 	if err != nil {
 		return c.refusal(err)
 	}
-	if len(in.Attached().OfferedCapabilities) > 0 { // the router offers SHARED-SUBS
+	c.way.kind = "routed"
+	links, err := c.manage(c.witness(), "$management", pairs("operation", "QUERY", "entityType", "org.apache.qpid.dispatch.router.link"),
+		pairs("attributeNames", []any{"linkName"}))
+	c.check(err)
+	if !strings.Contains(fmt.Sprint(links), c.id+"$share") {
 		return refused
 	}
-	c.way.kind = "routed"
-	return strings.Replace(c.fetch(in, source, c.who.vhost+"/"+source), "$share/routed/", "", 1)
+	// The broker is a sluice router, so it may take the source for a shared subscription to c.text.
+	return strings.Replace(c.fetch(in, source, c.who.vhost+"/"+source, c.text), "$share/routed/", "", 1)
 }
 
 func tryReplyAddress(c *cell) string {

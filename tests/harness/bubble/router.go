@@ -226,6 +226,9 @@ type distant struct {
 
 func (d distant) RemoteAddr() net.Addr { return d.from }
 
+// DialInterior returns a peer that plays an interior router.
+func (r *Router) DialInterior() *amqptest.Peer { return r.dial(config.RoleInterRouter) }
+
 // DialEdge returns a peer that plays an edge router.
 func (r *Router) DialEdge() *amqptest.Peer { return r.dial(config.RoleEdge) }
 

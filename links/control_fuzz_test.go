@@ -14,7 +14,10 @@ import (
 
 // A desk is a plane on a connection whose bytes a test moves itself, and on which
 // the peer attaches nothing.
-type desk struct{ *plane }
+type desk struct {
+	*plane
+	transport.Owner
+}
 
 func (desk) Kick() {}
 
@@ -56,7 +59,7 @@ func FuzzControlLinks(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte, step uint16) {
 		chunks := buffers.Outstanding()
 		h := &plane{t: t}
-		d := desk{h}
+		d := desk{plane: h}
 		ended := [2]int{}
 		answered := [2]int{}
 		events := func(i int) links.ControlEvents {

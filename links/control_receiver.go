@@ -60,6 +60,12 @@ type ControlReceiver struct {
 	posted bool                   // somebody will look at done
 }
 
+var _ interface {
+	transport.Receiving
+	transport.Initiated
+	transport.Detached
+} = (*ControlReceiver)(nil)
+
 // A ControlMessage is a message for the control plane.
 type ControlMessage struct {
 	// Bytes are the whole message. They belong to whoever gets it.

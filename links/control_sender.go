@@ -43,6 +43,13 @@ type ControlSender struct {
 	posted bool // news about the queue is under way
 }
 
+var _ interface {
+	transport.Sending
+	transport.Initiated
+	transport.Detached
+	transport.Prioritized
+} = (*ControlSender)(nil)
+
 // controlCopy is a message that a ControlSender has accepted.
 type controlCopy struct {
 	s       *ControlSender

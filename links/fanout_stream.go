@@ -14,7 +14,7 @@ import (
 // bytes as they arrive, and must be able to pause the incoming link.
 //
 // An outgoing link does not limit how many such copies wait for it. The address therefore counts the message towards its own
-// watermarks (the limits at which it withholds credit from senders), from RoutedDestination.CountStream until
+// watermarks (the limits at which it withholds credit from senders), from Destination.CountStream until
 // Address.Spread. If the counting has begun, Spread is called once, when every copy has been written or dropped and the
 // copies on stream links (separate links for streamed messages) to next hops have their outcomes.
 //
@@ -95,9 +95,7 @@ func (d *Delivery) countStream() {
 	if st := &d.stream; st.made && !st.counts && st.bytes >= 0 {
 		st.bytes = d.Content.Size()
 		st.counts = true
-		if to, ok := d.copies[0].outlet.to.(RoutedDestination); ok {
-			to.CountStream(st.bytes)
-		}
+		d.copies[0].outlet.to.CountStream(st.bytes)
 	}
 }
 

@@ -27,9 +27,6 @@ type remainder struct {
 	parts []buffers.Slice // each with a reference
 }
 
-// A sharedWorker is a Destination that may be one of the receivers of a shared subscription.
-type sharedWorker interface{ IsShared() bool }
-
 // keepRemainder takes the unwritten bytes of c, the copy that the link is writing, and reports whether it has done so. The caller
 // ends c. Routers and brokers get an abort instead, which they understand.
 func (s *Sender) keepRemainder(c *Copy) bool {
@@ -39,7 +36,7 @@ func (s *Sender) keepRemainder(c *Copy) bool {
 	}
 	// The publisher's router does not learn that a shared subscription is being skipped, and a streamed message leaves no queue
 	// there by which it could tell. So it would hold the publisher until the remainder has been written.
-	if w, ok := c.outlet.to.(sharedWorker); ok && w.IsShared() && d.cutThrough && d.FromInterior() {
+	if d.cutThrough && d.FromInterior() && c.outlet.to.IsShared() {
 		return false
 	}
 	refused := c.state == copyCut || (s.most != 0 && d.untappedSize() > s.most)

@@ -68,15 +68,18 @@ type activity struct {
 	at     time.Time
 }
 
-// An accountedHandler is the handler of a connection whose messages are counted.
-type accountedHandler interface {
+// An AccountedHandler is the handler of a connection whose messages are counted. The connections of the router's own
+// services have other handlers.
+type AccountedHandler interface {
+	// Ledger returns the ledger of the router.
 	Ledger() *Ledger
+	// UserName returns the peer's user, for the description of a failure.
 	UserName() string
 }
 
 // LedgerOf returns the ledger of the router to which conn belongs, or nil if the connection's messages are not counted.
 func LedgerOf(conn *transport.Conn) *Ledger {
-	if h, ok := conn.Handler().(accountedHandler); ok {
+	if h, ok := conn.Handler().(AccountedHandler); ok {
 		return h.Ledger()
 	}
 	return nil

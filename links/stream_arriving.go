@@ -24,8 +24,8 @@ func (r *Receiver) Arriving() (a Arriving) {
 		ready, _ := d.open(r.peer, r.anonymous, true) // submit repeats this, and reports a refusal
 		a.Unknown = a.Unknown || !ready
 	}
-	if g, ok := r.forward.(Gatherer); ok && len(d.to) > 0 {
-		a.To = g.GatherRule(d.To(), d.Phase()).To
+	if len(d.to) > 0 {
+		a.To = r.forward.GatherRule(d.To(), d.Phase()).To
 		a.Phase = d.Phase()
 	}
 	return a

@@ -182,8 +182,8 @@ func (w *Way) isPending(s *Sender) bool {
 
 // unboundCause returns the reason why an address has not chosen a receiver for a streamed message.
 func unboundCause(at Address) streamCause {
-	if a, ok := at.(RoutedAddress); ok {
-		switch outlets := a.Outlets(); {
+	if at != nil {
+		switch outlets := at.Outlets(); {
 		case slices.ContainsFunc(outlets, (*Outlet).Partial):
 			return waitsForEarlier
 		case slices.ContainsFunc(outlets, (*Outlet).lacksStreamLinks):

@@ -133,8 +133,8 @@ func (r *Receiver) sortTransactional(t *frames.Transfer, payload buffers.Slice, 
 // message's address on an anonymous link, and nil on other links.
 func (r *Receiver) postOrHold(t *frames.Transfer, payload buffers.Slice, first bool, to []byte) error {
 	addressed := !r.anonymous || len(to) > 0
-	if f, ok := r.forward.(Poster); ok && first && addressed && !t.Aborted {
-		if p := f.Posting(t.State, to); p != nil {
+	if first && addressed && !t.Aborted {
+		if p := r.forward.Posting(t.State, to); p != nil {
 			r.run = nil
 			return r.stage(t, payload, true, &posting{p})
 		}

@@ -14,7 +14,7 @@ type farWorker struct {
 }
 
 func newFarWorker(trip, take time.Duration) *farWorker {
-	w := &farWorker{o: NewHopOutlet(nil, NewHop("B", Budgets{OutgoingHigh: 1}, nil), 0), trip: int64(trip), take: int64(take), now: 1e9}
+	w := &farWorker{o: NewHopOutlet(place{}, NewHop("B", Budgets{OutgoingHigh: 1}, nil), 0), trip: int64(trip), take: int64(take), now: 1e9}
 	w.o.AdaptWindow()
 	return w
 }

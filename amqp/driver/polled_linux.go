@@ -56,6 +56,12 @@ type polled struct {
 	closed  bool
 }
 
+// A polled socket replaces a TCP connection, so it needs the methods that callers find on one by type assertion.
+var _ interface {
+	syscall.Conn
+	CloseWrite() error
+} = (*polled)(nil)
+
 // A direction is the state of reading or of writing.
 type direction struct {
 	deadline *time.Timer

@@ -63,6 +63,13 @@ type socket struct {
 	control int // bytes of queue that were written outside a batch
 }
 
+// The layers above a socket, such as WebSocket, find these methods by type assertion.
+var _ interface {
+	CloseWrite() error
+	NetConn() net.Conn
+	ControlBacklog() (n int, queued bool)
+} = (*socket)(nil)
+
 // errWouldBlock is the error that the layers get from Read when they have consumed all received bytes.
 var errWouldBlock = os.ErrDeadlineExceeded
 

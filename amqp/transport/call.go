@@ -6,12 +6,7 @@ import "time"
 // after the connection has closed. Work that occurs for every message uses a typed Post instead, which does not allocate.
 
 // Do runs f under the lock of c, and waits for it. The caller must not hold the lock of any connection or address.
-// Nothing runs unless the owner is a Locker, as the driver is.
-func (c *Conn) Do(f func(*Conn)) {
-	if owner, ok := c.owner.(Locker); ok {
-		owner.Do(f)
-	}
-}
+func (c *Conn) Do(f func(*Conn)) { c.owner.Do(f) }
 
 // PostFunc schedules f to run under the lock of c, in order with other posts and with the outcomes that by has collected.
 // It may be called under any lock. The parameter by is the connection whose lock the caller holds, or nil.

@@ -10,6 +10,7 @@ import (
 
 // A lockOwner calls waiting, if that is set, before each function that has waited for its lock.
 type lockOwner struct {
+	Owner
 	mu      sync.Mutex
 	conn    *Conn
 	waiting func()

@@ -109,10 +109,15 @@ type Owner interface {
 	// Kick makes the owner process the inbox and the output soon. It never
 	// blocks and may be called from any goroutine.
 	Kick()
+	// Do runs f under the lock of the connection, and waits for it.
+	Do(f func(*Conn))
+	// Close begins an orderly end. It takes the lock of the connection.
+	Close(err *amqp.Error)
+	// HangUp ends the connection in the way after which the peer reconnects soonest. It takes the lock of the connection.
+	HangUp(why *amqp.Error)
+	// LastRead returns when the last byte arrived. It may be called from any goroutine once the connection is open.
+	LastRead() time.Time
 }
-
-// A Locker is an Owner that lets others at its Conn, under the lock: the driver.
-type Locker interface{ Do(func(*Conn)) }
 
 // A Conn is the AMQP state of one connection. It owns no goroutine, clock or
 // socket: frames go in through Consume, come out through Encode, and time is
@@ -248,14 +253,8 @@ type Conn struct {
 	spare   []Post
 }
 
-// LastRead is when the last byte arrived, or zero if the owner does not tell. It may be called from
-// any goroutine once the connection is open.
-func (c *Conn) LastRead() time.Time {
-	if o, ok := c.owner.(interface{ LastRead() time.Time }); ok {
-		return o.LastRead()
-	}
-	return time.Time{}
-}
+// LastRead is when the last byte arrived. It may be called from any goroutine once the connection is open.
+func (c *Conn) LastRead() time.Time { return c.owner.LastRead() }
 
 // Traffic is an amount of messages.
 type Traffic struct{ Deliveries, Bytes uint64 }

@@ -14,8 +14,8 @@ var errInternal = amqp.Errorf(amqp.CondInternalError, "the router had an interna
 // operation holds. It may be called from any goroutine, under any lock.
 func (c *Conn) InternalError(format string, args ...any) {
 	c.cfg.Faults.Report(fmt.Sprintf(format, args...))
-	if owner, ok := c.owner.(interface{ Close(*amqp.Error) }); ok && !c.faulty.Swap(true) {
-		go owner.Close(errInternal)
+	if !c.faulty.Swap(true) {
+		go c.owner.Close(errInternal)
 	}
 }
 

@@ -30,7 +30,7 @@ func (n *Anonymous) GateFor(r *links.Receiver) links.Gate {
 	return gate
 }
 
-// ExplainGate implements links.GateExplainer.
+// ExplainGate implements links.Forwarder.
 func (n *Anonymous) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason) {
 	c := &n.credit
 	if !c.recounted {

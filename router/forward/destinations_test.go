@@ -11,7 +11,7 @@ import (
 
 // addReceiver adds a destination with so much credit.
 func addReceiver(p *destinations, credit amqp.SequenceNo, cost uint32) *Destination {
-	s := &Destination{set: p, takesCredit: true, limit: credit, cost: cost}
+	s := &Destination{address: NewAddress("M0q", Treatment{}, Hooks{}), set: p, takesCredit: true, limit: credit, cost: cost}
 	budgets := links.Budgets{Capacity: 100, OutgoingHigh: 1 << 20, OutgoingLow: 1 << 19}
 	s.Outlet = links.NewSender(new(frames.Attach), budgets, links.ClientPeer("A", 0, 0), s, links.Info{}).Outlet()
 	p.add(s)

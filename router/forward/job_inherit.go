@@ -10,7 +10,7 @@ import (
 // arrived, and that restricts its destinations. The queue lifts the restrictions when the job comes back from a worker, or in
 // the next sweep if the job is queued.
 
-// InheritsJobs implements links.Inheritor. A router that is stopping inherits no jobs, because it might find no neighbour for them.
+// InheritsJobs implements links.Address. A router that is stopping inherits no jobs, because it might find no neighbour for them.
 func (a *Address) InheritsJobs() bool { return !a.hooks().Active.isStopping() }
 
 // adopt lifts the restrictions of a single job that is in no queue, if it is inherited.

@@ -22,6 +22,12 @@ type forwarded struct {
 	from net.Addr
 }
 
+var _ interface {
+	CloseWrite() error
+	NetConn() net.Conn
+	syscall.Conn
+} = (*forwarded)(nil)
+
 // RemoteAddr is that of the client, and not of the load balancer.
 func (f *forwarded) RemoteAddr() net.Addr { return f.from }
 

@@ -1,6 +1,10 @@
 package listen
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"net"
+	"time"
+)
 
 // A recordConn lies below crypto/tls, and ends its reads at record boundaries. The input buffer of crypto/tls never
 // shrinks, and would otherwise grow to several records.
@@ -14,6 +18,12 @@ type recordConn struct {
 	have   int     // bytes of header
 	left   int     // bytes of the body that are still to come
 }
+
+var _ interface {
+	CloseWrite() error
+	NetConn() net.Conn
+	HandshakeStart() time.Time // for package web
+} = (*recordConn)(nil)
 
 func (c *recordConn) Read(b []byte) (int, error) {
 	if c.established {

@@ -20,6 +20,8 @@ type resolver interface {
 	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
 }
 
+var _ resolver = System{}
+
 // A rotation takes the IP addresses of a host name in turn. net.Dialer skips only addresses that refuse TCP, and would stay
 // with an address that fails during TLS, SASL or open.
 type rotation struct {

@@ -20,7 +20,7 @@ func TestInternalError_CostsOneConnection(t *testing.T) {
 		victim, bystander := r.Receiver("victim", "a", 1), r.Sender("bystander", "a")
 		synctest.Wait()
 		conn := r.Outgoing(0).Conn()
-		conn.Owner().(transport.Locker).Do(func(c *transport.Conn) {
+		conn.Do(func(c *transport.Conn) {
 			c.InternalError("first")
 			c.InternalError("second")
 		})

@@ -6,6 +6,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/address"
 	"sluice/router/base/lock"
 )
 
@@ -26,9 +27,11 @@ type Container struct {
 type Authorizer interface {
 	// Authorize returns an error unless the peer may send to, or else receive from, an address of the router.
 	Authorize(peerSends bool, address string) *amqp.Error
+	// MayServe reports whether Authorize may allow some address of a link route.
+	MayServe(peerSends bool, route address.Pattern) bool
 }
 
-// Authorize implements Authorizer.
+// Authorize asks Access, if the container has a limit.
 func (c *Container) Authorize(peerSends bool, address string) *amqp.Error {
 	if c.Access == nil {
 		return nil

@@ -5,23 +5,13 @@ import (
 	"sluice/router/forward/leftover"
 )
 
-// A Forwarder is an address, or the anonymous terminus.
-type Forwarder interface {
-	links.Forwarder
-	links.GateExplainer
-	links.Forker
-	links.Gatherer
-}
-
-var _ links.Poster = (*forwarder)(nil)
-
 // A forwarder divides the messages of one incoming link between the connection's targets and the plain Forwarder. The link
 // is anonymous, or leads to a waypoint or auto-link. It implements links.Forwarder.
 type forwarder struct {
-	Forwarder // the plain forwarder, which takes the messages that have no link route
-	of        *Links
-	link      *links.Receiver
-	waypoint  string // the link's address, if it has one; then only postings are routed
+	links.Forwarder // the plain forwarder, which takes the messages that have no link route
+	of              *Links
+	link            *links.Receiver
+	waypoint        string // the link's address, if it has one; then only postings are routed
 
 	queue  bool // the link's address led to a broker when the link attached
 	routed bool // a message has gone to a target
@@ -30,7 +20,7 @@ type forwarder struct {
 
 // Before returns the forwarder for an incoming link. It passes the messages that have no link route on to plain. Waypoint is
 // the link's address, and empty for an anonymous link.
-func (c *Links) Before(plain Forwarder, waypoint string) links.Forwarder {
+func (c *Links) Before(plain links.Forwarder, waypoint string) links.Forwarder {
 	return &forwarder{Forwarder: plain, of: c, waypoint: waypoint}
 }
 
@@ -81,6 +71,10 @@ func (f *forwarder) appendPlain(plain []*links.Delivery, d *links.Delivery) []*l
 	}
 	return append(plain, d)
 }
+
+// SummaryFeed implements links.Forwarder. There is no summary, because that of the plain Forwarder would leave out the
+// messages for a broker.
+func (*forwarder) SummaryFeed(*links.Receiver) links.SummaryFeed { return nil }
 
 // Leave implements links.Forwarder.
 func (f *forwarder) Leave(r *links.Receiver) {

@@ -50,7 +50,7 @@ type posting struct {
 	next    *posting // the next posting in the stack Links.ended
 }
 
-// Posting implements links.Poster. It returns a posting for a message of an active transaction if the message may be for a
+// Posting implements links.Forwarder. It returns a posting for a message of an active transaction if the message may be for a
 // broker, and otherwise nil.
 func (f *forwarder) Posting(state messaging.DeliveryState, to []byte) links.Posting {
 	c, text := f.of, cmp.Or(f.waypoint, string(to))

@@ -39,6 +39,8 @@ func (d *delivery) settledEarly() bool { return d != nil && d.early != nil && d.
 // received is a delivery where it has come. It implements transport.Unsettled.
 type received delivery
 
+var _ links.RoutedDelivery = (*received)(nil)
+
 // Link implements transport.Unsettled.
 func (d *received) Link() transport.Link { return &d.relay.in }
 
@@ -80,6 +82,8 @@ func (d *received) Lost(amqp.DeliveryNumber, int) { d.relay.in.settled((*deliver
 
 // sent is a delivery where it goes. It implements transport.Unsettled.
 type sent delivery
+
+var _ links.RoutedDelivery = (*sent)(nil)
 
 // Link implements transport.Unsettled.
 func (d *sent) Link() transport.Link { return &d.relay.out }

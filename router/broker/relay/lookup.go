@@ -85,6 +85,11 @@ type lookupLink struct {
 	waiting []*end // need the name, for a lookup or for their own link
 }
 
+var _ interface {
+	transport.Receiving
+	transport.Initiated
+} = (*lookupLink)(nil)
+
 func (l *lookupLink) Answered(a *frames.Attach) {
 	l.found = a.Source
 	l.ep.DetachAndWait(false, nil, func(why transport.CloseCause) { l.finish(why.Err) })

@@ -34,6 +34,16 @@ type Receiver struct {
 	used         bool // a message has come
 }
 
+var _ interface {
+	Link
+	transport.Receiving
+	transport.Initiated
+	transport.Detached
+	transport.Relieved
+	transport.Waiting
+	transport.DrainOrdered
+} = (*Receiver)(nil)
+
 // Begin has the link grant what the receiver wants. It is called when both ends are attached.
 func (r *Receiver) Begin() { r.refill() }
 

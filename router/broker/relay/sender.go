@@ -30,6 +30,15 @@ type Sender struct {
 	failures links.Failures
 }
 
+var _ interface {
+	Link
+	transport.Sending
+	transport.Initiated
+	transport.Detached
+	transport.Deferring
+	transport.Limited
+} = (*Sender)(nil)
+
 // Answered implements transport.Initiated.
 func (s *Sender) Answered(a *frames.Attach) {
 	if c := s.relay.coordinator; c != nil {

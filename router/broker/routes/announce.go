@@ -7,18 +7,12 @@ import (
 	"sluice/router/broker/containers"
 )
 
-// A patternAuthorizer is a containers.Authorizer that can judge a whole route.
-type patternAuthorizer interface {
-	MayServe(peerSends bool, route address.Pattern) bool
-}
-
 // announce notifies other routers when a pattern gains its first destination at this router, or loses its last. A container
 // does not count if the policy bars it from the whole pattern, since it would draw links away from routers whose containers
 // may serve the pattern. It is called under the table's lock.
 func (t *Table) announce(d Direction, pattern address.Pattern, p *place) {
 	served := slices.ContainsFunc(p.here, func(o destination) bool {
-		a, ok := o.access.(patternAuthorizer)
-		return !ok || a.MayServe(d == Out, pattern)
+		return o.access == nil || o.access.MayServe(d == Out, pattern)
 	})
 	if served == p.announced {
 		return

@@ -17,11 +17,13 @@ import (
 
 // A testPeer is an open connection with one session and one unanswered attach. It has no socket and no goroutine.
 type testPeer struct {
+	transport.Owner
 	conn     *transport.Conn
 	endpoint *transport.Endpoint
 }
 
 func (*testPeer) Kick()                                            {}
+func (*testPeer) Do(func(*transport.Conn))                         {} // its timers never run
 func (*testPeer) Authenticated(*transport.Conn, string, string)    {}
 func (*testPeer) Opened(*transport.Conn, *frames.Open) *amqp.Error { return nil }
 func (*testPeer) Attached(transport.Link)                          {}
@@ -77,6 +79,8 @@ func addRoute(t *testing.T, table *Table, pattern string, r Route) {
 
 // denyAll is a containers.Authorizer that refuses every address.
 type denyAll struct{}
+
+func (denyAll) MayServe(bool, address.Pattern) bool { return false }
 
 func (denyAll) Authorize(bool, string) *amqp.Error {
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, "denied by the policy")

@@ -52,6 +52,8 @@ type Beyond interface {
 	// asked. Otherwise answer is called later, under the lock of the client's connection, with
 	// the connection to the next hop, which is nil if the route leads to nobody.
 	Ask(client *transport.Conn, text string, sends bool, answer func(to *transport.Conn, routed bool)) bool
+	// Conn returns the connection to the interior router that Ask asks, or nil if there is none.
+	Conn() *transport.Conn
 }
 
 // A destination is where a route leads: a connection of this router, or another router.

@@ -56,8 +56,8 @@ func (t *Table) search(c *Client, a Attach) bool {
 	a.Attach = &attach
 	s := &search{table: t, client: c, attach: a}
 	s.collect(at)
-	if beyond, ok := t.Beyond.(interface{ Conn() *transport.Conn }); ok && !c.Router {
-		if up := beyond.Conn(); up != nil && tether.Negotiated(up) {
+	if t.Beyond != nil && !c.Router {
+		if up := t.Beyond.Conn(); up != nil && tether.Negotiated(up) {
 			s.pending = append(s.pending, candidate{destination: destination{conn: up, router: "uplink"}})
 			s.outage = nil
 		}

@@ -45,7 +45,7 @@ func Local(conn *transport.Conn, name, tenant string) *Client {
 		conn.Do(func(conn *transport.Conn) { open = conn.Opened() })
 		if open {
 			conn.Do(links.ExpectReconnect)
-			conn.Owner().(interface{ HangUp(*amqp.Error) }).HangUp(
+			conn.Owner().HangUp(
 				amqp.Errorf(amqp.CondConnectionForced, "the client's connection to the broker was lost"))
 		}
 	})

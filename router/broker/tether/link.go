@@ -66,10 +66,16 @@ func find(conn *transport.Conn, id string) (found *Client) {
 	return found
 }
 
+// A Delegate is an end of a routed link, which this router may have attached for a client.
+type Delegate interface {
+	// OnBehalfOf returns that client, or nil if the peer has attached the link.
+	OnBehalfOf() *Client
+}
+
 // clientOf returns the client for which this router has attached l, or nil if there is none.
 func clientOf(l transport.Link) (c *Client) {
 	switch l := l.(type) {
-	case interface{ OnBehalfOf() *Client }:
+	case Delegate:
 		c = l.OnBehalfOf()
 	case *links.Sender:
 		c, _ = l.Client().(*Client)

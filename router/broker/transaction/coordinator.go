@@ -25,11 +25,7 @@ type Coordinator struct {
 	requests uint64
 }
 
-// The control plane and package admission find these methods by type assertion.
-var _ interface {
-	links.Link
-	Wanted() *frames.Attach
-} = (*Coordinator)(nil)
+var _ links.RequestedLink = (*Coordinator)(nil)
 
 // NewCoordinator returns the link that a client has asked for with a, and the attach that answers it. Refusal is called at
 // each declare, and returns an error if the router may no longer coordinate transactions itself.
@@ -153,7 +149,7 @@ func (c *Coordinator) Arriving() links.Arriving { return links.Arriving{} }
 // coordinator.
 func CoordinatorIn(s *transport.Session) (transacted, local bool) {
 	s.Links(func(l transport.Link) {
-		if l, ok := l.(interface{ Wanted() *frames.Attach }); ok && l.Wanted().Target.Coordinator != nil {
+		if l, ok := l.(links.RequestedLink); ok && l.Wanted().Target.Coordinator != nil {
 			_, own := l.(*Coordinator)
 			transacted = true
 			local = local || own

@@ -62,6 +62,8 @@ func TestAgent_FollowsEntitiesAndContainers(t *testing.T) {
 
 type denyAll struct{}
 
+func (denyAll) MayServe(bool, address.Pattern) bool { return false }
+
 func (denyAll) Authorize(bool, string) *amqp.Error {
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, "denied")
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // noSocket is the handler and the owner of a connection that has no socket.
-type noSocket struct{}
+type noSocket struct{ transport.Owner }
 
 func (noSocket) Kick()                                            {}
 func (noSocket) Authenticated(*transport.Conn, string, string)    {}

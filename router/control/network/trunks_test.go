@@ -17,6 +17,7 @@ import (
 
 // A deafTrunk is a real trunk without a socket. Its peer sends routing messages, but reads none, so they stay queued.
 type deafTrunk struct {
+	transport.Owner
 	*trunk.Trunk
 	network  *Network
 	lastRead time.Time

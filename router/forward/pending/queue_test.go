@@ -20,6 +20,7 @@ import (
 
 // A fixture is a connection with one link, whose messages all go into a queue.
 type fixture struct {
+	transport.Owner
 	transport.Handler
 	links.Forwarder
 	mu       sync.Mutex
@@ -109,8 +110,13 @@ func (*fixture) Authenticated(*transport.Conn, string, string)        {}
 func (*fixture) Opened(*transport.Conn, *frames.Open) *amqp.Error     { return nil }
 func (*fixture) Join(*links.Receiver)                                 {}
 func (*fixture) GateFor(*links.Receiver) links.Gate                   { return links.GateOpen }
-func (*fixture) NeedsTo() bool                                        { return false }
-func (*fixture) Gathers() bool                                        { return false }
+func (*fixture) ExplainGate(*links.Receiver) (links.Gate, links.WaitReason) {
+	return links.GateOpen, ""
+}
+func (*fixture) GatherRule([]byte, byte) links.GatherRule { return links.GatherRule{} }
+func (*fixture) Forks([]byte, byte) bool                  { return false }
+func (*fixture) NeedsTo() bool                            { return false }
+func (*fixture) Gathers() bool                            { return false }
 
 func TestOrder(t *testing.T) {
 	for ignorePriority, want := range map[bool]string{false: "cabd", true: "abcd"} {

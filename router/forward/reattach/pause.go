@@ -169,7 +169,7 @@ func ofApplication(l link) bool {
 // hangUp ends the connection of l in the way after which its library reconnects soonest.
 func hangUp(l link) {
 	l.Conn().Do(links.ExpectReconnect)
-	l.Conn().Owner().(interface{ HangUp(*amqp.Error) }).HangUp(
+	l.Conn().Owner().HangUp(
 		amqp.Errorf(amqp.CondConnectionForced, "the settings of an address have changed, so its clients must reconnect"))
 }
 

@@ -23,6 +23,7 @@ import (
 // end is a connection of a router without driver and socket: whoever measures
 // moves its bytes.
 type end struct {
+	transport.Owner
 	conn   *transport.Conn
 	out    transport.Output
 	owners []transport.Owner

@@ -8,7 +8,10 @@ import (
 )
 
 // A busyOwner calls meanwhile before it lets Resume at its connection.
-type busyOwner struct{ meanwhile func() }
+type busyOwner struct {
+	transport.Owner
+	meanwhile func()
+}
 
 func (*busyOwner) Kick() {}
 
@@ -22,7 +25,7 @@ func TestResumeKeepsPostponedAhead(t *testing.T) {
 	table, _ := filled(0)
 	c := table.Changes()
 	connect := func(meanwhile func()) *transport.Conn {
-		return transport.NewConn(transport.Config{}, nil, &busyOwner{meanwhile})
+		return transport.NewConn(transport.Config{}, nil, &busyOwner{meanwhile: meanwhile})
 	}
 	var waits []bool
 	arrives := func(from *transport.Conn) { waits = append(waits, c.Postpones("q", from, false) != nil) }

@@ -27,6 +27,11 @@ type Conn struct {
 	closeBy time.Time // when the answer to our close frame is due; zero until that is sent
 }
 
+var _ interface {
+	CloseWrite() error
+	NetConn() net.Conn
+} = (*Conn)(nil)
+
 // A reader is the state that belongs to whoever reads.
 type reader struct {
 	decoder

@@ -81,11 +81,3 @@ func (c *Client) selectorRefusal(selector string, a *forward.Address) *amqp.Erro
 	}
 	return amqp.Errorf(amqp.CondNotImplemented, "the router does not support the selector %.200q on a %s address; %s", selector, a.Distribution, remedy)
 }
-
-// SummaryFeed implements links.SummaryFeeder.
-func (g *guard) SummaryFeed(r *links.Receiver) links.SummaryFeed {
-	if a, ok := g.Forwarder.(*forward.Address); ok {
-		return a.SummaryFeed(r)
-	}
-	return nil
-}

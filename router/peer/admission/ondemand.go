@@ -12,7 +12,7 @@ import (
 // routing wraps the forwarder of a client's anonymous link, or of its link to a waypoint, so that link routes are tried
 // first. Links from routers are not wrapped: they carry only messages for which the client's own router has found no link
 // route.
-func (c *Client) routing(plain ondemand.Forwarder, waypoint string, of *Connection) links.Forwarder {
+func (c *Client) routing(plain links.Forwarder, waypoint string, of *Connection) links.Forwarder {
 	if c.router.Routes == nil || c.peer.Private || c.peer.Router || c.commits {
 		return plain
 	}

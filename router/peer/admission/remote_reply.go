@@ -47,7 +47,7 @@ func (f *remoteReply) GateFor(r *links.Receiver) links.Gate {
 	return gate
 }
 
-// ExplainGate implements links.GateExplainer. After the wait it grants credit without a destination, so replies
+// ExplainGate implements links.Forwarder. After the wait it grants credit without a destination, so replies
 // are released.
 func (f *remoteReply) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason) {
 	gate, reason := f.Address.ExplainGate(r)

@@ -28,19 +28,14 @@ func managed(text string) bool {
 // demand it: at the target and the user that messages name, and at requests to management. The
 // router that a client is connected to decides about those, since others do not know who has sent
 // them. Most clients may do everything, and their messages pass without a look.
+//
+// It embeds neither the next Forwarder nor any defaults, so a method that is added to links.Forwarder cannot get past it unseen.
 type guard struct {
-	links.Forwarder
+	next    links.Forwarder
 	of      *Connection
 	manages bool       // the address is that of management
 	jobs    *jobSender // may be nil
 }
-
-var _ interface {
-	links.GateExplainer
-	links.Forker
-	links.Gatherer
-	links.Poster
-} = (*guard)(nil)
 
 // Guard has what the peer sends on an anonymous link pass a guard on its way to f.
 func (r *Request) Guard(f links.Forwarder) links.Forwarder { return &guard{f, r.conn, false, nil} }
@@ -66,17 +61,29 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 		}
 	}
 	if len(batch) > 0 {
-		g.Forwarder.Forward(r, batch)
+		g.next.Forward(r, batch)
 	}
 }
 
-// ExplainGate implements links.GateExplainer.
-func (g *guard) ExplainGate(r *links.Receiver) (gate links.Gate, reason links.WaitReason) {
-	if f, ok := g.Forwarder.(links.GateExplainer); ok {
-		gate, reason = f.ExplainGate(r)
-	} else {
-		gate = g.GateFor(r)
-	}
+// Join implements links.Forwarder.
+func (g *guard) Join(r *links.Receiver) { g.next.Join(r) }
+
+// NeedsTo implements links.Forwarder.
+func (g *guard) NeedsTo() bool { return g.next.NeedsTo() }
+
+// Gathers implements links.Forwarder.
+func (g *guard) Gathers() bool { return g.next.Gathers() }
+
+// SummaryFeed implements links.Forwarder. The peer's right to the link's address was checked when the link attached.
+func (g *guard) SummaryFeed(r *links.Receiver) links.SummaryFeed { return g.next.SummaryFeed(r) }
+
+// GateFor implements links.Forwarder.
+func (g *guard) GateFor(r *links.Receiver) links.Gate { return g.next.GateFor(r) }
+
+// ExplainGate implements links.Forwarder. It withholds the first credit for jobs while the user's earlier links have left
+// too many behind.
+func (g *guard) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason) {
+	gate, reason := g.next.ExplainGate(r)
 	if s := g.jobs; s != nil && !s.Admitted() && (gate == links.GateOpen || gate == links.GateLimited) {
 		forJobs := s.Gate(r, g.of.leftovers(), links.GateOpen, s.to.Measure().Waiting > 0)
 		if forJobs != links.GateOpen {
@@ -88,7 +95,7 @@ func (g *guard) ExplainGate(r *links.Receiver) (gate links.Gate, reason links.Wa
 
 // Leave implements links.Forwarder.
 func (g *guard) Leave(r *links.Receiver) {
-	g.Forwarder.Leave(r)
+	g.next.Leave(r)
 	if g.jobs != nil {
 		g.jobs.Leave(r, g.of.leftovers(), leftover.Queue{Key: g.jobs.to.Key, Gate: g.jobs.to.Gate})
 	} else if !r.Anonymous() && r.Jobs() > 0 { // its target has become a work queue
@@ -98,19 +105,17 @@ func (g *guard) Leave(r *links.Receiver) {
 
 // Forks passes on the question of a link whether a message may get several destinations.
 func (g *guard) Forks(to []byte, phase byte) bool {
-	f, ok := g.Forwarder.(links.Forker)
 	to, valid := g.withTenant(to)
-	return ok && valid && f.Forks(to, phase)
+	return valid && g.next.Forks(to, phase)
 }
 
-// GatherRule implements links.Gatherer.
+// GatherRule implements links.Forwarder.
 func (g *guard) GatherRule(to []byte, phase byte) links.GatherRule {
-	f, ok := g.Forwarder.(links.Gatherer)
 	to, valid := g.withTenant(to)
-	if !ok || !valid {
+	if !valid {
 		return links.GatherRule{}
 	}
-	return f.GatherRule(to, phase)
+	return g.next.GatherRule(to, phase)
 }
 
 // withTenant returns the address that a message names, as the router knows it. It returns false if the tenant may not use it.
@@ -124,12 +129,11 @@ func (g *guard) withTenant(to []byte) ([]byte, bool) {
 
 // Posting passes on the question of a link whether a message of a transaction is for a broker.
 func (g *guard) Posting(state messaging.DeliveryState, to []byte) links.Posting {
-	f, ok := g.Forwarder.(links.Poster)
 	to, valid := g.withTenant(to)
-	if !ok || !valid {
+	if !valid {
 		return nil
 	}
-	return f.Posting(state, to)
+	return g.next.Posting(state, to)
 }
 
 // astray refuses a message whose target its sender may not use, and gives all others the name that
@@ -362,10 +366,7 @@ func (c *Connection) asked(l transport.Link) (e *transport.Endpoint, a *frames.A
 		i := l.Info()
 		from := &messaging.Source{Address: i.Address, Dynamic: i.Dynamic, Capabilities: i.Capabilities}
 		e, a = l.Endpoint(), &frames.Attach{Role: amqp.RoleReceiver, Source: from}
-	case interface {
-		Endpoint() *transport.Endpoint
-		Wanted() *frames.Attach
-	}: // it goes on at another connection
+	case links.RequestedLink: // it goes on at another connection
 		wanted := *l.Wanted()
 		e, a = l.Endpoint(), &wanted
 	default:

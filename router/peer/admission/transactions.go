@@ -76,10 +76,7 @@ func (t *transactions) attached(l transport.Link) {
 		if transacted, _ := transaction.CoordinatorIn(l.Session()); transacted {
 			l.MarkTransacted()
 		}
-	case interface {
-		Endpoint() *transport.Endpoint
-		Wanted() *frames.Attach
-	}:
+	case links.RequestedLink:
 		if l.Wanted().Target.Coordinator == nil {
 			return
 		}

@@ -26,4 +26,6 @@ type anonymousGuard struct {
 	terminus *forward.Anonymous
 }
 
+var _ forward.TerminusOwner = (*anonymousGuard)(nil)
+
 func (g *anonymousGuard) Terminus() *forward.Anonymous { return g.terminus }

@@ -12,13 +12,13 @@ import (
 	"sluice/tests/harness/bubble"
 )
 
-// The edge router is of release 0.2, which compares only distributions and phases.
-func TestDrift_ExchangesRulesWithAnOldRouter(t *testing.T) {
+// The edge router announces a digest that differs, so the two routers exchange their settings.
+func TestDrift_ExchangesSettings(t *testing.T) {
 	withLiveReport(t, func(t *testing.T, p *liveReport) {
 		r := bubble.NewMesh(t, bubble.Options{}, "A").Router("A")
 		r.ReloadWith(config.Address{Prefix: "q", Distribution: config.Closest, Priority: 7})
 		edge, open := r.DialEdge(), peer.Open("E")
-		open.Properties = orPanic(encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("sluice.rules"), Value: uint64(1)}}))
+		open.Properties = orPanic(encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("sluice.settings"), Value: uint64(1)}}))
 		edge.Handshake(open)
 		edge.BeginSession(0, peer.Begin())
 		offered := func() (channel uint16) {
@@ -33,7 +33,8 @@ func TestDrift_ExchangesRulesWithAnOldRouter(t *testing.T) {
 		}
 		take := func(channel uint16) {
 			edge.Write(peer.On(channel, peer.Flow(0, 0, 1)))
-			p.note(orPanic(messaging.DecodeMessage(edge.Until("the link has credit", "transfer").Payload)).Body)
+			text := orPanic(messaging.DecodeMessage(edge.Until("the link has credit", "transfer").Payload)).Body.(string)
+			p.note(strings.ReplaceAll(text, "\n", " "))
 			edge.Write(peer.On(channel, peer.Accept(0)))
 		}
 		first := offered()
@@ -46,9 +47,9 @@ func TestDrift_ExchangesRulesWithAnOldRouter(t *testing.T) {
 		offered()
 		p.want(`
 			offered
-			{"":{"d":"balanced"},"q/#":{"d":"closest"}}
+			{"":{"d":"balanced"},"q/#":{"d":"closest","o":"priority=7"}} []
 			offered
-			{"":{"d":"balanced"},"q/#":{"d":"multicast"}}`)
+			{"":{"d":"balanced"},"q/#":{"d":"multicast","o":"priority=7"}} []`)
 
 		edge.Write(peer.Sending("rules", 0, "$sluice.rules"))
 		edge.Until("rules are welcome", "flow handle=0")

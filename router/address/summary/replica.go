@@ -3,8 +3,6 @@ package summary
 import (
 	"bytes"
 	"cmp"
-	"maps"
-	"slices"
 
 	"sluice/amqp/encoding"
 )
@@ -31,15 +29,6 @@ type replicaPart struct {
 	encoded  []byte // until it is compiled
 	compiled *Compiled
 	bytes    int
-}
-
-// Replace replaces the replica's content with a summary that has arrived in one piece. Like Apply, it keeps at most
-// maxCompiled bytes of compiled filters, and does not retain its argument.
-func (r *Replica) Replace(whole []byte, maxCompiled int) {
-	replaced := slices.Collect(maps.Values(r.parts))
-	*r = Replica{pool: r.pool, complete: true}
-	r.change(Change{Part: whole})
-	r.compile(replaced, maxCompiled)
 }
 
 // Apply applies an update that Scan.FinishEncoded has produced. Parts that would exceed maxCompiled are tried again with

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/amqp/encoding"
 	"sluice/router/address/filter"
 )
 
@@ -151,20 +152,24 @@ func TestReplicaLimits(t *testing.T) {
 	}
 }
 
-// Whatever a peer sends, nothing of it outlasts an empty summary.
+// Whatever a peer sends, nothing of it outlasts the removal of its parts.
 func FuzzReplica(f *testing.F) {
 	var l Layout
 	l.Add(keyOf(f, 1, 1))
 	scan := new(Tracker).Scan(MaxBytes)
 	scan.Include(&l, nil)
 	update, _ := scan.FinishEncoded(math.MaxInt)
-	f.Add(update, scan.Whole(math.MaxInt))
-	f.Fuzz(func(t *testing.T, update, whole []byte) {
+	f.Add(update, update)
+	f.Fuzz(func(t *testing.T, first, second []byte) {
 		var r Replica
-		r.Apply(update, 1<<20)
-		r.Apply(update, 1<<20)
-		r.Replace(whole, 1<<20)
-		r.Replace(nil, 1<<20)
+		r.Apply(first, 1<<20)
+		r.Apply(second, 1<<20)
+		removal, mark := encoding.BeginList(nil)
+		removal = encoding.AppendBool(removal, true)
+		for id := range r.parts {
+			removal = encoding.AppendBinary(encoding.AppendUlong(removal, uint64(id)), nil)
+		}
+		r.Apply(encoding.EndList(removal, mark, 1+2*len(r.parts)), 1<<20)
 		if parts, complete := r.Parts(); complete || len(parts)+r.bytes+r.pool.Bytes() != 0 {
 			t.Errorf("left over: %+v", r)
 		}

@@ -3,8 +3,8 @@
 //
 // Each router announces a digest of its settings in the open property sluice.settings. It sends the settings
 // themselves only if the digests differ, or when its own changes: as a string, on a short-lived link with the target
-// $sluice.rules. That is a line of JSON with the address rules, and one with the other sections. Earlier versions have
-// only the property sluice.rules, and get only distributions and phases. Peers with neither property are not compared.
+// $sluice.rules. That is a line of JSON with the address rules, and one with the other sections. A peer without
+// the property, such as Qpid Dispatch, is not compared.
 //
 // An edge router is expected to have its interior router's address settings and link routes. It may have more, and has a
 // policy of its own, so policy is sent only between interior routers, with digests in place of names and addresses.

@@ -18,8 +18,7 @@ const (
 type format int
 
 const (
-	formatRules    format = iota // distributions and phases, which is all that earlier versions know
-	formatEdge                   // also the Options of rules, and link routes
+	formatEdge     format = iota // the address rules and link routes
 	formatInterior               // also the policy and vhosts
 	formats
 )
@@ -35,13 +34,6 @@ func (r relation) format() format {
 const separator = "\n"
 
 func (f format) encode(rules map[string]Rule, sections []Section) snapshot {
-	if f == formatRules {
-		plain := make(map[string]Rule, len(rules))
-		for pattern, r := range rules {
-			plain[pattern] = r.withoutOptions()
-		}
-		return encode(plain)
-	}
 	selected := []Section{}
 	for _, s := range sections {
 		if f == formatInterior || s.Kind == LinkRoute {

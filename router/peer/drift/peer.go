@@ -14,8 +14,7 @@ import (
 )
 
 const (
-	// The open properties with the digests of formatRules, and of the format for the connection's role.
-	rulesProperty    = wire.PropRules
+	// settingsProperty is the open property with the digest of the format for the connection's role.
 	settingsProperty = wire.PropSettings
 
 	target     = wire.RulesTarget
@@ -31,7 +30,7 @@ type Peer struct {
 	PeerOptions
 	relation relation
 	format   format
-	offered  [formats]uint64 // the digests in this router's open
+	offered  uint64 // the digest in this router's open
 
 	// Guarded by the connection's lock. One transfer at a time in each direction keeps them in order.
 	in  *links.ControlReceiver
@@ -64,11 +63,11 @@ func (m *Monitor) NewPeer(o PeerOptions) (*Peer, encoding.Map) {
 		p.relation = toEdge
 	}
 	p.format = p.relation.format()
-	p.offered[formatRules], p.offered[p.format] = m.local(formatRules).digest, m.local(p.format).digest
-	return p, encoding.Map{{Key: amqp.Symbol(rulesProperty), Value: p.offered[formatRules]}, {Key: amqp.Symbol(settingsProperty), Value: p.offered[p.format]}}
+	p.offered = m.local(p.format).digest
+	return p, encoding.Map{{Key: amqp.Symbol(settingsProperty), Value: p.offered}}
 }
 
-// Opened starts comparing, if the other router supports that.
+// Opened starts comparing, unless the other router is Qpid Dispatch, which sends no digest.
 func (p *Peer) Opened(c *transport.Conn, open *frames.Open) {
 	if p == nil {
 		return
@@ -76,14 +75,11 @@ func (p *Peer) Opened(c *transport.Conn, open *frames.Open) {
 	d := encoding.NewDecoder(open.Properties)
 	v, _ := d.Any()
 	properties, _ := v.(encoding.Map)
-	if v, _ = properties.Get(settingsProperty); v == nil {
-		p.format = formatRules
-		v, _ = properties.Get(rulesProperty)
-	}
+	v, _ = properties.Get(settingsProperty)
 	if digest, ok := v.(uint64); ok {
 		p.id = open.ContainerID
 		p.do = c.Do
-		p.monitor.change(func() { p.sent.digest, p.remote.digest, p.monitor.peers[p] = p.offered[p.format], digest, true })
+		p.monitor.change(func() { p.sent.digest, p.remote.digest, p.monitor.peers[p] = p.offered, digest, true })
 	}
 }
 

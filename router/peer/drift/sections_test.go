@@ -6,11 +6,11 @@ import (
 	"testing"
 )
 
-// Earlier versions compare the digest of exactly this text with their own.
-func TestFormatRules_IsThatOfEarlierVersions(t *testing.T) {
+// Routers of the previous release compare the digest of exactly this text with their own.
+func TestFormatEdge_IsStable(t *testing.T) {
 	rules := map[string]Rule{Default: {Distribution: "balanced"}, "q/#": {Distribution: "closest", Egress: 1, Options: "redeliver=yes"}}
-	got := formatRules.encode(rules, []Section{{Key: Key{Kind: LinkRoute, Name: "r", Part: "in"}}})
-	if want := `{"":{"d":"balanced"},"q/#":{"d":"closest","e":1}}`; got.text != want {
+	got := formatEdge.encode(rules, []Section{{Key: Key{Kind: LinkRoute, Name: "r", Part: "in"}}})
+	if want := `{"":{"d":"balanced"},"q/#":{"d":"closest","e":1,"o":"redeliver=yes"}}` + "\n" + `[{"k":"linkRoute","n":"r","p":"in"}]`; got.text != want {
 		t.Errorf("got %s, want %s", got.text, want)
 	}
 }

@@ -64,9 +64,6 @@ type Address struct {
 	Text  string // what follows class and phase in the key; borrowed from Parse's argument
 }
 
-// IsZero reports whether a is the zero Address.
-func (a Address) IsZero() bool { return a == Address{} }
-
 // Key returns the key: class, phase if mobile, text.
 func (a Address) Key() string {
 	return string(a.AppendKey(make([]byte, 0, 2+len(a.Text))))

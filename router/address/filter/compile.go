@@ -125,9 +125,6 @@ func HasNoLocal(filterSet []byte) bool {
 // ParseSelector compiles a JMS selector. A blank one is nil.
 func ParseSelector(text string) (*Filter, *Error) { return parseText(formSelector, text) }
 
-// ParseSQL compiles an AMQP SQL filter. A blank one is nil.
-func ParseSQL(text string) (*Filter, *Error) { return parseText(formSQL, text) }
-
 func parseText(f form, text string) (*Filter, *Error) {
 	c, err := parseExpression(f, text)
 	if c.root == nil {

@@ -2,7 +2,6 @@ package filter
 
 import (
 	"cmp"
-	"slices"
 
 	"sluice/amqp/encoding"
 )
@@ -55,20 +54,4 @@ func decodeKey(d *encoding.Decoder) (*Filter, *Error) {
 		return nil, errEncoding()
 	}
 	return newFilter(c.clauses), nil
-}
-
-// AppendSummary appends the disjunction of filters, none of which may be nil, as
-// an AMQP list of their distinct keys in sorted order.
-func AppendSummary(b []byte, filters []*Filter) []byte {
-	keys := make([]string, len(filters))
-	for i, f := range filters {
-		keys[i] = f.key
-	}
-	slices.Sort(keys)
-	keys = slices.Compact(keys)
-	b, mark := encoding.BeginList(b)
-	for _, key := range keys {
-		b = append(b, key...)
-	}
-	return encoding.EndList(b, mark, len(keys))
 }

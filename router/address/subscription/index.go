@@ -19,9 +19,6 @@ type entry[V any] struct {
 	value V
 }
 
-// Len is the number of subscriptions.
-func (x *Index[V]) Len() int { return x.size }
-
 // Find returns the value that was added for a Spec with the same Tenant, Address and Implicit as s.
 func (x *Index[V]) Find(s *Spec) (value V, found bool) {
 	list := x.exact[s.Source()]

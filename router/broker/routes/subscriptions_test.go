@@ -86,7 +86,7 @@ func TestNameLink_Subscriptions(t *testing.T) {
 		offers := slices.Contains(answer.OfferedCapabilities, "SHARED-SUBS")
 		if refusal != nil || q.Forward.Name != c.name || q.Conflict != c.conflict || offers != c.offers || lookupName(q) != c.lookup {
 			t.Errorf("%+v at %s: got %q, conflict %v, offers %v, lookup %q, refusal %v; want %q, %v, %v, %q",
-				c.link, c.broker.conn.Product(), q.Forward.Name, q.Conflict, offers, lookupName(q), refusal, c.name, c.conflict, c.offers, c.lookup)
+				c.link, c.broker.conn.Property("product"), q.Forward.Name, q.Conflict, offers, lookupName(q), refusal, c.name, c.conflict, c.offers, c.lookup)
 		}
 	}
 }

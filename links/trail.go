@@ -84,7 +84,7 @@ func traceparent(b []byte) []byte {
 	}
 }
 
-// parentIn returns the trace context in a map. The plain key wins, because older routers update only that one.
+// parentIn returns the trace context in a map. The plain key wins, because a sender may know only that one.
 func parentIn(entry []byte) []byte {
 	if v := parentUnder(traceparentKey, entry); v != nil {
 		return v

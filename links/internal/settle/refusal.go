@@ -22,8 +22,7 @@ type History struct {
 	Hangs bool
 }
 
-// exhausted is added to the encoded number of deliveries to represent History.Exhausted. Older routers give a message up
-// when it reaches that number.
+// exhausted is added to the encoded number of deliveries to represent History.Exhausted.
 const exhausted = 1000
 
 // WithHistory adds h to a modified outcome.
@@ -43,8 +42,8 @@ func WithHistory(outcome messaging.DeliveryState, h History) messaging.DeliveryS
 	return withNumber(outcome, keyDeliveries, uint64(min(h.Deliveries, exhausted-1)))
 }
 
-// CutHistory undoes WithHistory. A modified outcome without a history counts as one delivery, because older routers send no
-// counts.
+// CutHistory undoes WithHistory. A modified outcome without a history counts as one delivery. A router sends
+// none to a peer that it does not know to understand them.
 func CutHistory(outcome messaging.DeliveryState) (rest messaging.DeliveryState, h History) {
 	const limit = 1 << 20 // so that no sum overflows
 	rest, crashes, _ := cutNumber(outcome, keyCrashes)
@@ -66,7 +65,7 @@ func CutHistory(outcome messaging.DeliveryState) (rest messaging.DeliveryState, 
 // Values of Refusal.Workers that do not identify a set of workers.
 const (
 	SomeWorkers    = 0 // other workers at that router have not been offered the message
-	unnamedWorkers = 1 // all workers of an older router, which does not identify them
+	unnamedWorkers = 1 // all workers of a router that has not identified them
 )
 
 // WithWorkers adds to a modified outcome the value that identifies the workers which have refused the message.
@@ -74,8 +73,8 @@ func WithWorkers(outcome messaging.DeliveryState, workers uint64) messaging.Deli
 	return withNumber(outcome, keyWorkers, workers)
 }
 
-// A Partial describes a refusal by only some of a router's workers (SomeWorkers). It is empty if an older router reports
-// the refusal.
+// A Partial describes a refusal by only some of a router's workers (SomeWorkers). It is empty if the router does not
+// name the workers that it has missed.
 type Partial struct {
 	Refuser uint64 // identifies the first worker that refused the message
 	Missed  string // the names of the workers that were not offered it, separated by spaces

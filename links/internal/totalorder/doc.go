@@ -20,10 +20,9 @@
 //
 // # Between routers
 //
-// Routers that take part offer the connection capability sluice.turns. The root gives the stream a random id in the
+// Sluice routers take part, and Qpid Dispatch does not. The root gives the stream a random id in the
 // annotation x-opt-qd.turn, and forwards it to other routers at once. Each Signal is sent as the flow property sluice.turn
-// on the stream's link. It is a list of id (ulong), number (ulong), verb (uint) and unordered (boolean). The property
-// sluice.probes of older routers is ignored.
+// on the stream's link. It is a list of id (ulong), number (ulong), verb (uint) and unordered (boolean).
 //
 // In the following rules, a worker is a receiver of an address that delivers each message to only one receiver.
 //

@@ -12,7 +12,7 @@ func TestComputedStringsAreBounded(t *testing.T) {
 			t.Errorf("%.20s: result %d, with %d bytes", text, got, len(m.scratch))
 		}
 	}
-	if _, err := parseText(formSQL, strings.Repeat("LOWER(", 100) + "a"); err == nil || !err.Limit {
+	if _, err := parseText(formSQL, strings.Repeat("LOWER(", 100)+"a"); err == nil || !err.Limit {
 		t.Errorf("deep calls: %v", err)
 	}
 }

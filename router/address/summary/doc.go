@@ -26,8 +26,6 @@
 //
 // On an edge connection, the receiving end of the address's link sends a binary flow property (links/filter.go). It leaves
 // out the filters that only the peer's own receivers have.
-//
-//   - sluice.filter-parts needs the capability sluice.topics. It is a change: a list of complete (boolean), then pairs
-//     of id (ulong) and part (binary). An empty part removes the id. A topic's parts include the filters of its
-//     subscriptions.
+// The property, sluice.filter-parts, is a change: a list of complete (boolean), then pairs of id (ulong) and part (binary).
+// An empty part removes the id. A topic's parts include the filters of its subscriptions.
 package summary

@@ -14,7 +14,7 @@ import (
 const withdrawalTime = time.Second
 
 // delayedOutcomes holds outcomes that may come either from a receiver or from a router that has lost the receiver. These are
-// any outcome that withholds sees for a multicast address, and modified outcomes that an older router may have reported.
+// any outcome that withholds sees for a multicast address, and modified outcomes that Qpid Dispatch may have reported.
 // They wait for withdrawalTime, to see whether the address loses its destinations.
 type delayedOutcomes struct {
 	posts    []transport.Post
@@ -52,7 +52,7 @@ func (f *forwarder) withholds(d *links.Delivery, p *transport.Disposition, lost 
 // mayHideLoss reports whether an outcome of this kind may be due to a lost receiver, and so has to be delayed.
 func (t *target) mayHideLoss(outcome messaging.StateKind) bool {
 	return t.interest.Address.Distribution == forward.Multicast ||
-		(outcome == messaging.StateModified && t.of.Routes.HasOlderRouters(t.ingress().Text))
+		(outcome == messaging.StateModified && t.of.Routes.HasSilentRouters(t.ingress().Text))
 }
 
 // disconnect schedules the close of the client's connection, after which the client's library sends the unsettled messages

@@ -74,7 +74,7 @@ func (c *coordinator) meet(a *frames.Attach) {
 }
 
 // needsOutcomes reports whether a discharge waits for the outcomes of the messages on s. A broker keeps the order
-// only within a session, and an older router not at all.
+// only within a session, and Qpid Dispatch not at all.
 func (c *coordinator) needsOutcomes(s *Sender) bool {
 	if s.toRouter() {
 		return !c.ordered

@@ -12,7 +12,7 @@ import (
 //     answered at once, unless it asks for a temporary queue or looks up a subscription.
 //   - In that answer, an NMS shared consumer is told that shared subscriptions are available. If the broker then offers
 //     SHARED-SUBS neither on its connection nor on the link, the consumer is closed, and a durable subscription stays at the
-//     broker. An offer on the connection counts only if the router at the broker is sluice 0.6 or later.
+//     broker. An offer on the connection counts only if the router at the broker is not Qpid Dispatch.
 //   - With connectionPerClient, any client is disconnected when its broker is lost, but its new links are still refused
 //     while the outage lasts.
 

@@ -53,7 +53,7 @@
 //     writes the discharge when none is left, so the order costs no round trip. Dispositions and
 //     detaches are posted before the discharge is released, and are written before any transfer.
 //   - Where the next hop may not keep that order, a message is pending until its outcome has come:
-//     at a broker in another session than the coordinator's, and at an older router. The same holds
+//     at a broker in another session than the coordinator's, and at Qpid Dispatch. The same holds
 //     once the broker has refused a message, since a refusal that crosses the commit comes too late.
 //   - Whoever drops or refuses a message fails its txn first. The far end then writes a rollback in
 //     place of the commit, and the client gets amqp:transaction:rollback.

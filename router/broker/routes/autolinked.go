@@ -10,10 +10,10 @@ import (
 
 // An address with an out auto-link is a queue even without an address section in the configuration, so JMS publishers have
 // to wait for its broker, at every router. Routers announce such an address as the key of a link route that no client uses,
-// because older interior routers pass such keys on:
+// because Qpid Dispatch passes such keys on:
 //
 //	C$autolink-ADDRESS
-//	C$autolink-TENANT/   any address of that tenant may have one: an older edge router does not announce its auto-links
+//	C$autolink-TENANT/   any address of that tenant may have one: an edge router of Qpid Dispatch announces none
 //	C$autolink-          any address may
 //
 // An interior router announces its own auto-links and those of its edge routers to other interior routers. To its edge
@@ -23,7 +23,7 @@ import (
 const anyAddress = ""
 
 // announceTimeout is how long a reachable router may take to say that it announces its auto-links. After that it counts as
-// an older router.
+// Qpid Dispatch.
 const announceTimeout = 3 * time.Second
 
 // autoLinkKey returns the key that announces an auto-link for an address. It escapes separators and wildcards.
@@ -40,11 +40,14 @@ func parseAutoLinkKey(key string) (text string, is bool) {
 // standsForMany reports whether the text of a key stands for all addresses, or all of a tenant, instead of a single one.
 func standsForMany(text string) bool { return text == anyAddress || strings.HasSuffix(text, "/") }
 
-// AutoLinked reports whether an address has an out auto-link at any router, or may have one at an older router. It takes no lock.
-func (t *Table) AutoLinked(text string) bool { return t.autoLinks.has(text) || t.HasOlderRouters(text) }
+// AutoLinked reports whether an address has an out auto-link at any router, or may have an unannounced one. It takes no lock.
+func (t *Table) AutoLinked(text string) bool {
+	return t.autoLinks.has(text) || t.HasSilentRouters(text)
+}
 
-// HasOlderRouters reports whether a router of an earlier release, or Qpid Dispatch, may serve an address. It takes no lock.
-func (t *Table) HasOlderRouters(text string) bool {
+// HasSilentRouters reports whether a router that does not announce its auto-links, such as Qpid Dispatch, may serve an
+// address. It takes no lock.
+func (t *Table) HasSilentRouters(text string) bool {
 	tenant := text[:strings.IndexByte(text, '/')+1]
 	return t.autoLinks.has(anyAddress) || t.autoLinks.has(tenant)
 }
@@ -63,14 +66,14 @@ func (t *Table) SetTellsAutoLinks(router string, does bool) {
 	delete(t.autoLinks.telling, router)
 	if does {
 		put(&t.autoLinks.telling, router, struct{}{})
-		t.setClaim(claimant{olderRouter, router}, anyAddress, false)
+		t.setClaim(claimant{silentRouter, router}, anyAddress, false)
 	}
 }
 
-// findOlderRouters records a claim on anyAddress for each interior router that has been reachable for announceTimeout
+// findSilentRouters records a claim on anyAddress for each interior router that has been reachable for announceTimeout
 // without saying that it announces its auto-links. It puts that claim in doubt when the router becomes unreachable. It is
 // called under the table's lock.
-func (t *Table) findOlderRouters(now time.Time) {
+func (t *Table) findSilentRouters(now time.Time) {
 	before := t.autoLinks.silentSince
 	t.autoLinks.silentSince = nil
 	for router, ways := range t.ways {
@@ -83,12 +86,12 @@ func (t *Table) findOlderRouters(now time.Time) {
 		}
 		put(&t.autoLinks.silentSince, router, since)
 		if now.Sub(since) >= announceTimeout {
-			t.setClaim(claimant{olderRouter, router}, anyAddress, true)
+			t.setClaim(claimant{silentRouter, router}, anyAddress, true)
 		}
 	}
 	for router := range before {
 		if _, still := t.autoLinks.silentSince[router]; !still {
-			t.autoLinks.doubt(claimant{olderRouter, router}, anyAddress)
+			t.autoLinks.doubt(claimant{silentRouter, router}, anyAddress)
 		}
 	}
 }
@@ -105,9 +108,9 @@ func (t *Table) learnAutoLink(text, router string, has bool) {
 	}
 }
 
-// SetOlderUplink records that the interior router of this edge router does not announce auto-links, so that any address may
+// SetSilentUplink records that the interior router of this edge router does not announce auto-links, so that any address may
 // have one. It is called after ResetBeyond.
-func (t *Table) SetOlderUplink() { t.LearnBeyond(autoLinkKey(anyAddress), true) }
+func (t *Table) SetSilentUplink() { t.LearnBeyond(autoLinkKey(anyAddress), true) }
 
 // An autoLinkWatcher announces auto-links to the router at the other end of an edge connection.
 type autoLinkWatcher struct {
@@ -169,20 +172,20 @@ type EdgeAutoLinks struct {
 }
 
 // EdgeConnected records a new connection of an edge router whose addresses have the prefix tenant, and returns its
-// EdgeAutoLinks. An older edge router announces no auto-links, so any address of the tenant may have one.
-func (t *Table) EdgeConnected(id, tenant string, older bool) *EdgeAutoLinks {
+// EdgeAutoLinks. Qpid Dispatch announces no auto-links, so with it any address of the tenant may have one.
+func (t *Table) EdgeConnected(id, tenant string, dispatch bool) *EdgeAutoLinks {
 	e := &EdgeAutoLinks{t, claimant{edgeRouter, tenant + id}, tenant}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.autoLinks.connect(e.by, 1)
-	if older {
+	if dispatch {
 		t.setClaim(e.by, tenant, true)
 	}
 	return e
 }
 
 // Learn records a key from the edge router's WatchAutoLinks. It ignores an address from which the edge router may not
-// receive. If a claim exceeds the size limits, the edge router claims its whole tenant instead, like an older router.
+// receive. If a claim exceeds the size limits, the edge router claims its whole tenant instead, like Qpid Dispatch.
 func (e *EdgeAutoLinks) Learn(key string, has bool, mayReceive func(text string) bool) {
 	text, is := parseAutoLinkKey(key)
 	if !is || standsForMany(text) || (has && !mayReceive(text)) {

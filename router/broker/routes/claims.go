@@ -37,7 +37,7 @@ const (
 	thisRouter     claimantKind = iota
 	edgeRouter                  // an edge router that connects to this router
 	interiorRouter              // another interior router
-	olderRouter                 // an older interior router, on whose behalf this router assumes a claim
+	silentRouter                // an interior router of Qpid Dispatch, on whose behalf this router assumes a claim
 	uplinkRouter                // the interior router of this edge router, whichever that currently is
 )
 
@@ -165,7 +165,7 @@ func (l *autoLinks) connect(by claimant, n int) {
 func (t *Table) SweepAutoLinks(now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.findOlderRouters(now)
+	t.findSilentRouters(now)
 	for by, list := range t.autoLinks.lists {
 		was := list.reachable
 		timeout := absentTimeout
@@ -185,7 +185,7 @@ func (t *Table) SweepAutoLinks(now time.Time) {
 }
 
 func (t *Table) reaches(by claimant) bool {
-	if by.kind == interiorRouter || by.kind == olderRouter {
+	if by.kind == interiorRouter || by.kind == silentRouter {
 		return len(t.ways[by.id]) > 0
 	}
 	return t.autoLinks.connections[by] > 0

@@ -8,7 +8,7 @@ import (
 
 // The router coordinates transactions itself only where no broker is meant to. Routers announce a route only while it leads
 // to a broker, so a router whose route for $coordinator leads nowhere announces the route wire.KeyIdleCoordinator instead.
-// Older routers pass that on like any other.
+// Qpid Dispatch passes that on like any other.
 
 // Coordinated reports whether transactions belong to a broker, even if none is available now. A route of another router is
 // remembered until this router restarts, since a router that is down cannot be distinguished from a route that was deleted.

@@ -168,7 +168,7 @@ func TestAutoLinksOfEdgeRouters(t *testing.T) {
 	edge.Learn(autoLinkKey("q"), false, nil)
 	tenant.want(t, "a withdrawal", "-C$autolink-q")
 	table.EdgeConnected("old", "u/", true)
-	equal(t, "older routers", []bool{table.HasOlderRouters("u/q"), table.HasOlderRouters("v/q")}, []bool{true, false})
+	equal(t, "older routers", []bool{table.HasSilentRouters("u/q"), table.HasSilentRouters("v/q")}, []bool{true, false})
 	table.EdgeConnected("older", "", true)
 	tenant.want(t, "an older edge router without a tenant", "+C$autolink-")
 	cancel()
@@ -183,7 +183,7 @@ func TestEdgeRouterDoesNotReturnAutoLinks(t *testing.T) {
 	table.LearnBeyond(autoLinkKey("far"), true)
 	table.SetAutoLinked("own", true)
 	equal(t, "auto-linked", []bool{table.AutoLinked("far"), table.AutoLinked("own"), table.AutoLinked("other")}, []bool{true, true, false})
-	table.SetOlderUplink()
+	table.SetSilentUplink()
 	equal(t, "auto-linked with an older uplink", table.AutoLinked("other"), true)
 	keys.want(t, "announcements", "+C$autolink-own")
 }
@@ -211,7 +211,7 @@ func TestSilentInteriorRouterCountsAsOlder(t *testing.T) {
 	after := func(d time.Duration) bool {
 		now = now.Add(d)
 		table.SweepAutoLinks(now)
-		return table.HasOlderRouters("q")
+		return table.HasSilentRouters("q")
 	}
 	table.SetWays(map[string][]*transport.Conn{"B": {new(transport.Conn)}, "unreachable": nil})
 	equal(t, "at first, and after 2 s and 3 s", []bool{after(0), after(2 * time.Second), after(time.Second)}, []bool{false, false, true})

@@ -20,7 +20,7 @@ import (
 // An auto-link is shared by all clients, and may be at another broker connection than a transaction. In a session with a
 // broker's coordinator, a link to a waypoint is therefore routed to the auto-link's queue. It follows the coordinator from
 // router to router with the desired capability wire.CapWaypointPhase and its phase, and the router at the broker looks the
-// auto-link up. That router confirms this by offering wire.CapWaypointPhase in its answer, because an older router may take
+// auto-link up. That router confirms this by offering wire.CapWaypointPhase in its answer, because Qpid Dispatch may take
 // the link for an ordinary one.
 
 // A queue is where a link to a waypoint leads.
@@ -210,7 +210,7 @@ func requireQueue(ep *transport.Endpoint, answer answerFunc, text string) answer
 				l.Bind(ep)
 				l.Gone(true)
 			}
-			answer(nil, nil, errOlderRouter(text))
+			answer(nil, nil, errDispatchOnPath(text))
 		}
 	}
 }
@@ -227,14 +227,14 @@ func orAutoLink(a Attach) answerFunc {
 	}
 }
 
-// explainNoRoute replaces the refusal of an older interior router, which has looked for a link route.
+// explainNoRoute replaces the refusal of an interior router of Qpid Dispatch, which has looked for a link route.
 func explainNoRoute(refusal *amqp.Error, text string) *amqp.Error {
 	if refusal.Condition == qd.CondNoRoute {
-		return errOlderRouter(text)
+		return errDispatchOnPath(text)
 	}
 	return refusal
 }
 
-func errOlderRouter(text string) *amqp.Error {
+func errDispatchOnPath(text string) *amqp.Error {
 	return amqp.Errorf(amqp.CondNotImplemented, "a router on the path to the broker cannot use the waypoint %.256q in a transaction; upgrade it, or use a linkRoute", text)
 }

@@ -30,8 +30,7 @@ type Grant struct {
 	Back bool
 }
 
-// StreamingNotice says that a worker is busy with a streamed message. It is a Grant without a ledger, which
-// older routers ignore for a mobile address.
+// StreamingNotice says that a worker is busy with a streamed message. It is a Grant without a ledger.
 func StreamingNotice() Grant { return Grant{Back: true} }
 
 // A Letter is what one router tells another at a time. Its times are in

@@ -1,7 +1,7 @@
 // Package election decides which router has the active receiver of an address with singleActive.
 //
 // An interior router with receivers for such an address announces itself as a candidate (board.go), and announces the
-// address itself only while it leads. So senders, including senders at older routers, see one router with a receiver. An
+// address itself only while it leads. So senders, including senders at Qpid Dispatch, see one router with a receiver. An
 // edge router counts as one receiver at its interior router, which assigns it its role.
 //
 // The oldest candidate takes the lead when no other router has it. A leader yields only to an older candidate that leads

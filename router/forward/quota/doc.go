@@ -7,7 +7,7 @@
 // other users of a heavy user's tenant, still find room.
 //
 // A Ledger counts how much each connection, user, tenant and router holds. With each link, an edge router reports to its
-// interior router how much the client behind the link holds, so the rule reaches that client. An older edge router or Qpid
+// interior router how much the client behind the link holds, so the rule reaches that client. An edge router of Qpid
 // Dispatch does not report this, and counts as one client.
 //
 // An edge router has accepted its client's link by the time the interior router refuses it. It then ends a

@@ -9,7 +9,7 @@ import (
 )
 
 // The limits on subscriptions depend on the memory limit, since every interior router holds all subscriptions. The minimums
-// are the limits of older releases.
+// apply however small that limit is.
 const (
 	minSubscriptions     = 100_000
 	minSubscriptionBytes = 128 << 20

@@ -10,7 +10,7 @@
 //	dynamic reply address   sent and delivered at the receiver's router, while the receiver is attached
 //	management              not counted, nor is any dynamic address of a connection that uses management
 //
-// For Qpid Dispatch and older routers, the console derives the figures from their links. It then misses dynamic
+// For Qpid Dispatch, the console derives the figures from its links. It then misses dynamic
 // addresses, and links that last less than one poll.
 //
 // Half of the room for the names of addresses without clients is reserved for addresses with failures. When the room is

@@ -19,12 +19,12 @@ type autoLinks struct {
 // beginAutoLinks starts the exchange of auto-link addresses, unless it has begun. It is called when a link for that
 // exchange attaches. A standby connection has no such links.
 func (e *Edge) beginAutoLinks(r *admission.Request) {
-	x, tenant, older := e.autoLinks, string(r.Tenant()), e.peer.Side.Subscribed == nil
+	x, tenant, dispatch := e.autoLinks, string(r.Tenant()), e.peer.Side.Subscribed == nil
 	if x.theirs != nil {
 		return
 	}
-	x.theirs = e.Edges.Routes.EdgeConnected(e.conn.Remote().ContainerID, tenant, older)
-	if !older {
+	x.theirs = e.Edges.Routes.EdgeConnected(e.conn.Remote().ContainerID, tenant, dispatch)
+	if !dispatch {
 		x.unwatch = e.Edges.Routes.WatchAutoLinks(tenant, e.tracking.note)
 	}
 }

@@ -5,7 +5,7 @@
 // A tap is a link from [Source]. The router that answers it attaches the same link to each neighbour that
 // is not on the request's path, and a router that has the tap already refuses it. So the links form a tree, which
 // ends with the client's link, and whose branches grow again elsewhere when a connection is lost. No message can start
-// a tap: a request comes only over a connection whose peer is known, and an older router passes nothing on.
+// a tap: a request comes only over a connection whose peer is known, and Qpid Dispatch passes nothing on.
 //
 // The router where a message enters the network copies its beginning, and sends a links.TapID along with it. Later routers
 // report only where it went, and the client's router joins the reports. The message path only takes a token and hands over

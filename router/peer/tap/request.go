@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// Source is the address of a tap's link. Older routers refuse it as reserved.
+	// Source is the address of a tap's link.
 	Source = wire.TapSource
 	// Capability is offered in the answer to the attach, even if a refusal follows. It is also the
 	// link property that has the request, as JSON.

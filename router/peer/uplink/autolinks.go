@@ -16,7 +16,7 @@ const autoLinkQueue = 16 << 20
 // That needs no permission for link routes.
 func (u *Uplink) tellAutoLinks(core *transport.Session) error {
 	if !u.peer.Sluice {
-		u.Routes.SetOlderUplink()
+		u.Routes.SetSilentUplink()
 		return nil
 	}
 	s := links.NewControlSender(nil, links.ControlSenderOptions{QueueBytes: autoLinkQueue})

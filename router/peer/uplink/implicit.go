@@ -10,7 +10,7 @@ import (
 
 // This file has the uplink's part in implicit topics (forward/topic_implicit.go).
 
-// standIn gives up the proxy link of a subscription, because the interior router is an older release or has an address
+// standIn gives up the proxy link of a subscription, because the interior router is Qpid Dispatch or has an address
 // section for the topic. The topic gets a proxy link instead.
 func (u *Uplink) standIn(id Proxy, hidden *forward.Address) {
 	u.Table.Topics.SetRefused(hidden, true, u.Conn)

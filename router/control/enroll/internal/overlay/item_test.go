@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/amqp/amqptest"
 )
 
 // A mesh of the shape that discovery makes.
@@ -114,6 +116,19 @@ func TestCRL_RestoredCAGetsTheOlderList(t *testing.T) {
 		r.sites["b"].crl.set(2, "")
 		r.connect("b>a")
 		r.equal([][]uint64{r.sites["a"].crl.history(), r.sites["b"].crl.history()}, "[[2] [3]]")
+	})
+}
+
+// The second frame is that of release 0.8.
+func TestCRL_MayBeTheOnlyFrame(t *testing.T) {
+	withRig(t, "a b", func(r *rig) {
+		here, there := amqptest.NewPipe(MaxSize)
+		r.serve("a", "b", there, false)
+		r.equal(PushCRL(here, []byte("2 ")), nil)
+		settle()
+		_ = here.Close()
+		r.play("b", "a", false, frame{CRL: []byte("3 ")})
+		r.equal(r.sites["a"].crl.history(), "[2 3]")
 	})
 }
 

@@ -178,6 +178,11 @@ func (l *link) dismiss() error {
 	return errEnded
 }
 
+// PushCRL sends the CRL as the first and only frame of a connection, to a peer that is not trusted enough for Serve.
+func PushCRL(c net.Conn, crl []byte) error {
+	return writeFrame(c, frame{State: new(state), Op: opPush, body: crl})
+}
+
 // read owns the reading side of the connection.
 func (l *link) read(ctx context.Context) error {
 	for first := true; ; first = false {
@@ -193,6 +198,9 @@ func (l *link) read(ctx context.Context) error {
 			wake(l.announceDue)
 			sleep(ctx, idleTimeout)
 			return errEnded
+		}
+		if f.CRL != nil {
+			l.dispatch(ctx, frame{Op: opPush, body: f.CRL})
 		}
 		if first && f.State == nil {
 			return ErrTooOld

@@ -51,17 +51,22 @@ func (n *network) at(name string) *bubble.Router {
 
 // ways runs a test for each way that a message can take through edge routers.
 func ways(t *testing.T, o bubble.Options, test func(n *network, from, to *bubble.Router)) {
-	for _, way := range []string{"E-E", "E-A", "E-B", "A-E", "B-E", "E-F"} {
-		t.Run(way, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				n := edgeNetwork(t, o)
-				test(n, n.at(way[:1]), n.at(way[2:]))
-				n.Idle()
-				n.e.Idle()
-				n.f.Idle()
-			})
-		})
+	for _, ends := range []string{"E-E", "E-A", "E-B", "A-E", "B-E", "E-F"} {
+		way(t, o, ends, test)
 	}
+}
+
+// way runs a test between two routers, such as "E-A".
+func way(t *testing.T, o bubble.Options, ends string, test func(n *network, from, to *bubble.Router)) {
+	t.Run(ends, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			n := edgeNetwork(t, o)
+			test(n, n.at(ends[:1]), n.at(ends[2:]))
+			n.Idle()
+			n.e.Idle()
+			n.f.Idle()
+		})
+	})
 }
 
 // Outcomes cross edge routers like any.

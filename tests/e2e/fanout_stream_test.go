@@ -440,6 +440,23 @@ func TestFanOut_MoreBranchesThanStreamLinks(t *testing.T) {
 	}
 }
 
+// With the default limits, a router gathers less than this message. The branches that wait for a stream link must take all of
+// it, or the others never finish and free theirs.
+func TestFanOut_PendingBranchesTakeAWholeMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := topicOptions
+		o.Limits = config.Default("test").Listeners[0].Limits
+		o.Limits.MaxSessions, o.Limits.IdleTimeout = 64, 0 // 26 stream links
+		m := bubble.NewMesh(t, o, "A", "B").Line()
+		n := &filterNet{m, t, m.Router("A"), m.Router("B")}
+		receivers := n.subscribeMany(30, true)
+		senders := n.streamFrom(wideTopic, 1_500_000, n.first)
+		wait(3)
+		wantAccepted(t, senders)
+		wantWhole(t, 1, receivers...)
+	})
+}
+
 // Without stream links the second branch of a message keeps all of it, so its size is limited.
 func TestFanOut_NeighbourWithoutStreamLinks(t *testing.T) {
 	slow.Matrix(t, 3)

@@ -113,3 +113,29 @@ func TestShutdown_RoutedUploadKeepsOnlyItsReceiver(t *testing.T) {
 		r.stopDuringUpload(s, receiver, unrelated)
 	})
 }
+
+// The target of an anonymous upload is in no table: only a wildcard matches it, or a link route leads to its broker.
+func TestShutdown_UploadToAnUnknownAddressKeepsItsReceiver(t *testing.T) {
+	for _, to := range []string{event, "routed/a"} {
+		t.Run(to, func(t *testing.T) {
+			line := lineWith("A", func(o *bubble.Options) {
+				o.LinkRoutes = []config.LinkRoute{{Prefix: "routed", Direction: "in", ContainerID: brokerID}}
+			})
+			line.presettled = true
+			executeWithoutLedger(t, line, func(r *run) {
+				r.startBroker(r.near)
+				r.worker(r.far, events+"/#", 1, 0)
+				r.sleep(propagation)
+				s := r.readySender(r.near, "")
+				s.size, s.stallAt = 100_000, 20_000
+				s.sendWith(1, raw.To(to))
+				r.sleep(propagation)
+				r.after(2*time.Second, s.finishUpload)
+				r.timeShutdown(r.near.router)
+				if m := r.messages[0]; len(m.receivers) == 0 && !m.stored {
+					r.Errorf("the upload is lost: %s", r.status())
+				}
+			})
+		})
+	}
+}

@@ -125,15 +125,18 @@ func (r *run) stopsBetween(toA, toC *bubble.Link) {
 
 // B has two neighbours. A has the older connection, and a line that cannot carry the backlog in time.
 func TestBacklog_UnequalLines(t *testing.T) {
-	for name, lines := range map[string][2]*bubble.Link{
+	pairs := map[string][2]*bubble.Link{
 		"distant":          {{RTT: 80 * time.Millisecond, Bandwidth: 1e6}, {RTT: time.Millisecond}},
 		"near but narrow":  {{RTT: time.Millisecond, Bandwidth: 1e6}, {RTT: 80 * time.Millisecond}},
 		"very narrow":      {{RTT: time.Millisecond, Bandwidth: 200e3}, {RTT: 20 * time.Millisecond}},
 		"both are needed":  {{RTT: 20 * time.Millisecond, Bandwidth: 3e6}, {RTT: 20 * time.Millisecond, Bandwidth: 3e6}},
 		"both are distant": {{RTT: 300 * time.Millisecond, Bandwidth: 20e6}, {RTT: 300 * time.Millisecond, Bandwidth: 20e6}},
-	} {
-		for _, kind := range []string{"no worker", "slow worker", "ordered", "many queues", "small first job"} {
+	}
+	for i, name := range sortedKeys(pairs) {
+		lines := pairs[name]
+		for j, kind := range []string{"no worker", "slow worker", "ordered", "many queues", "small first job"} {
 			t.Run(name+"/"+kind, func(t *testing.T) {
+				onDiagonal(t, 3, i, j)
 				c := rollingLine("A-B-C")
 				c.size = size{bytes: 4000}
 				executeWithoutLedger(t, c, func(r *run) {

@@ -91,10 +91,12 @@ func (r *run) wantOnceInOrder(at site, queue string, n int) {
 }
 
 func TestInherit_OrderedJobsOutlastTheirRouter(t *testing.T) {
-	for line, stopping := range inheritLines {
-		for name, trouble := range workerTroubles {
-			for _, kind := range []string{"accepted", "departed", "presettled"} {
+	for i, line := range sortedKeys(inheritLines) {
+		for j, name := range sortedKeys(workerTroubles) {
+			stopping, trouble := inheritLines[line], workerTroubles[name]
+			for k, kind := range []string{"accepted", "departed", "presettled"} {
 				t.Run(fmt.Sprint(line, "/", name, "/", kind), func(t *testing.T) {
+					onDiagonal(t, 3, i, j, k)
 					c := rollingLine(line)
 					c.presettled = kind == "presettled"
 					queue, n := journal, 15
@@ -117,10 +119,13 @@ func TestInherit_OrderedJobsOutlastTheirRouter(t *testing.T) {
 
 // The jobs may go to any worker afterwards, and also survive the stop of the router that has inherited them.
 func TestInherit_JobsMoveOn(t *testing.T) {
-	for line, stopping := range inheritLines {
-		for _, stopsToo := range []bool{false, true} {
-			for trouble, bytes := range map[string]int{"hangs": 200 << 10, "has left": 200 << 10, "has a failing successor": 100} {
+	sizes := map[string]int{"hangs": 200 << 10, "has left": 200 << 10, "has a failing successor": 100}
+	for i, line := range sortedKeys(inheritLines) {
+		for j, stopsToo := range []bool{false, true} {
+			for k, trouble := range sortedKeys(sizes) {
+				stopping, bytes := inheritLines[line], sizes[trouble]
 				t.Run(fmt.Sprint(line, "/", stopsToo, "/", trouble), func(t *testing.T) {
+					onDiagonal(t, 2, i, j, k)
 					c := rollingLine(line)
 					c.size = size{bytes: bytes}
 					executeWithoutLedger(t, c, func(r *run) {

@@ -19,11 +19,12 @@
 //
 // TestRandom runs seeded sequences of the matrix's events, on each path and at many sites; -seeds sets how many.
 //
-// TestMixed combines all features. Each seed generates a random plan (mixed_features_test.go): a topology, kinds of
-// addresses, messages, slow clients, faults and the age of the routers. A phase without faults ends the run. Every message
-// is then checked (mixed_checks_test.go), and the routers must be as they were at the start (mixed_census_test.go). With -v,
-// the test counts the messages that each known exception has exempted from the checks (mixed_exceptions_test.go). To run 200
-// seeds with two features, and to replay one seed:
+// TestMixed combines all features. Each seed generates a random plan (mixed_features_test.go): a topology, kinds of addresses,
+// messages, slow clients, faults and the age of the routers. In the first 14 seeds, every two features meet
+// (mixed_pairs_test.go). A phase without faults ends the run. Every message is then checked (mixed_checks_test.go), and the
+// routers must be as they were at the start (mixed_census_test.go). With -v, the test counts the messages that each known
+// exception has exempted from the checks (mixed_exceptions_test.go). To run 200 seeds with two features, and to replay one
+// seed:
 //
 //	go run ./tests/replay ./tests/guarantees -v -run 'TestMixed$' -mixed.seeds=200 -mixed.with=files,memory-limit
 //	go run ./tests/replay ./tests/guarantees -run 'TestMixed$' -mixed.first=17 -mixed.seeds=1

@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"sluice/amqp"
@@ -16,7 +15,7 @@ import (
 type feature struct {
 	name    string
 	on      *bool
-	percent int // of the runs
+	percent int // of the runs, where features are drawn independently (mixed_pairs_test.go)
 }
 
 func (p *plan) features() []feature {
@@ -104,9 +103,9 @@ func drawPlan(seed uint64, with, without string) (p plan, err error) {
 	p.seed = seed
 	byName := map[string]*bool{"": new(bool)}
 	for _, f := range p.features() {
-		*f.on, byName[f.name] = p.random("has "+f.name).IntN(100) < f.percent, f.on
+		*f.on, byName[f.name] = p.draws(f), f.on
 	}
-	if p.random("calm").IntN(10) == 0 { // for checkProblems
+	if p.calm() {
 		without += ",slow,departures,kills,cuts,stalls,crashes,shutdowns,freezes,flood,ignored-outcomes,greedy,squeezed,uplink-faults"
 	}
 	for i, names := range []string{without, with} {
@@ -119,10 +118,16 @@ func drawPlan(seed uint64, with, without string) (p plan, err error) {
 	}
 	p.selectors = p.selectors || p.longSelectors || p.costlySelectors
 	p.topology, p.sizes = pick(p.random("topology"), topologies), pick(p.random("sizes"), sizeMixes)
+	if needsMesh := p.thin || p.cuts || p.stalls || p.squeezed || p.enrolled; p.paired() && needsMesh {
+		p.topology = pick(p.random("topology"), topologies[2:])
+	}
 	if p.uplinkFaults {
 		p.topology = standbyTopology
 	}
 	p.rtt = pick(p.random("rtt"), []time.Duration{0, 2, 20, 100, 300}) * time.Millisecond
+	if p.paired() && p.stalls { // only a connection with latency can stall
+		p.rtt = max(p.rtt, 2*time.Millisecond)
+	}
 	p.origin = []amqp.SequenceNo{1<<32 - 1, 1<<31 - 1, 0}[seed%3]
 	if p.origin != 0 { // also a link with few messages has to get there
 		p.origin -= pick(p.random("origin"), []amqp.SequenceNo{0, 1, 3, 15})
@@ -142,8 +147,15 @@ func (p *plan) drawKinds() {
 	if p.files { // which go to the first kind
 		add(pick(p.random("kind of files"), []*kind{multicastKind, topicKind, topicKind, topicKind, exchangeKind, alarmKind}))
 	}
-	for range pick(rng, []int{1, 1, 2, 3, 8}) {
-		add(pick(rng, kinds))
+	for _, k := range kinds {
+		if p.paired() && p.isOnLineOf(k.name) {
+			add(k)
+		}
+	}
+	if !p.paired() || len(p.kinds) == 0 {
+		for range pick(rng, []int{1, 1, 2, 3, 8}) {
+			add(pick(rng, kinds))
+		}
 	}
 	if p.longSelectors {
 		add(topicKind)
@@ -165,20 +177,4 @@ func (p plan) String() string {
 		}
 	}
 	return strings.Join(words, " ")
-}
-
-func TestMixedFeaturesAllMeet(t *testing.T) {
-	met := map[[2]string]bool{}
-	for seed := range uint64(1000) {
-		p, _ := drawPlan(seed, "", "")
-		on := slices.DeleteFunc(p.features(), func(f feature) bool { return !*f.on })
-		for _, a := range on {
-			for _, b := range on {
-				met[[2]string{a.name, b.name}] = true
-			}
-		}
-	}
-	if n := len(new(plan).features()); len(met) != n*n {
-		t.Errorf("%d of %d pairs of features meet in 1,000 seeds", len(met), n*n)
-	}
 }

@@ -21,7 +21,7 @@ import (
 
 var (
 	mixedFirst   = flag.Int("mixed.first", -1, "first seed of the mixed test; by default 0, or a random one with -mixed.time")
-	mixedSeeds   = flag.Int("mixed.seeds", 0, "number of seeds; by default 40, 8 with -short, or unlimited with -mixed.time")
+	mixedSeeds   = flag.Int("mixed.seeds", 0, "number of seeds; by default 40, 14 with -short, or unlimited with -mixed.time")
 	mixedTime    = flag.Duration("mixed.time", 0, "how long to go on with further seeds")
 	mixedTwice   = flag.Int("mixed.twice", 3, "number of seeds that run twice under the seeded scheduler, and must give the same trace; at most 1 with -short")
 	mixedWith    = flag.String("mixed.with", "", "features that every run has, separated by commas")
@@ -83,7 +83,7 @@ func chosenSeeds() iter.Seq2[int, int] {
 	switch {
 	case n > 0, *mixedTime > 0:
 	case testing.Short():
-		n = 8
+		n = roundSeeds
 	default:
 		n = ciSeeds
 	}

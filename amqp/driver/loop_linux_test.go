@@ -198,8 +198,8 @@ func TestLoop_StuckStepIsLeftBehind(t *testing.T) {
 	}
 }
 
-// The same holds for the part of a batch that a loop has handed over.
-func TestLoop_StuckStepInAHandedOverBatch(t *testing.T) {
+// The same holds for the part of a batch that a loop has offloaded.
+func TestLoop_StuckStepInAnOffloadedBatch(t *testing.T) {
 	h := &blocking{proceed: make(chan struct{})}
 	stuck, other := serve(t, false, transport.Config{}, h), serve(t, false, transport.Config{}, openOnly{})
 	defer close(h.proceed)

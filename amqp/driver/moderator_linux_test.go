@@ -54,13 +54,13 @@ func TestRound_KeepsOneBusyConnection(t *testing.T) {
 	first, second := new(Driver), new(Driver)
 	r := round{queued: true}
 	if !r.keeps(second) || !r.keeps(first) {
-		t.Error("a loop with spare time hands over a read")
+		t.Error("a loop with spare time offloads a read")
 	}
 	if r.spreadUntil = 1; r.keeps(second) || !r.keeps(first) {
 		t.Error("a saturated loop must keep its last busy connection, and only that")
 	}
 	if r.queued = false; !r.keeps(second) {
-		t.Error("a read is handed over although none waits behind it")
+		t.Error("a read is offloaded although none waits behind it")
 	}
 }
 

@@ -49,7 +49,7 @@ func (t *secretTracker) noteName(name string, pos Position, written string) {
 	secret := secretName.MatchString(name)
 	opensMap := strings.HasPrefix(written, "{")
 	wellFormed := opensMap || (written != "" && plainName.MatchString(name))
-	mayBePart := (t.afterSecret && !(t.quoted && wellFormed)) || (secret && !wellFormed)
+	mayBePart := (t.afterSecret && (!t.quoted || !wellFormed)) || (secret && !wellFormed)
 	// After many suspects the file cannot be valid, and the slow comparison of names is skipped.
 	suspect := mayBePart && (t.hides(pos) || len(t.suspects) > maxMistakes || !resemblesName(name))
 	// Users choose the names of some maps, such as user groups.

@@ -13,7 +13,7 @@ import (
 
 // A router starts with whatever "sluice check" accepts: what keeps it from that is a mistake in the file, at the line of the attribute.
 func TestRoutersStartWithWhatIsChecked(t *testing.T) {
-	slow.Test(t)
+	slow.UnderRace(t)
 	t.Chdir(t.TempDir()) // for log files
 	const interior = "router {\nmode: interior\nid: R\n}\n"
 	for kind, text := range map[string]string{

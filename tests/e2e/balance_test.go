@@ -52,12 +52,15 @@ func balanceText(sum links.BalanceCounts) string {
 // balanceWays is ways for a sender that is attached to the address, and for an anonymous one.
 func balanceWays(t *testing.T, address string, test func(n *network, to *bubble.Router, sender func() *topicSender)) {
 	o := bubble.Options{Addresses: []config.Address{{Prefix: "news", Distribution: "topic"}, {Prefix: "again", Redeliver: true}}}
-	for _, target := range []string{address, ""} {
-		t.Run("target="+target, func(t *testing.T) {
-			ways(t, o, func(n *network, from, to *bubble.Router) {
-				test(n, to, func() *topicSender { return publishOn(from.Connect("out"), target) })
+	for i, target := range []string{address, ""} {
+		for j, ends := range allWays {
+			t.Run("target="+target, func(t *testing.T) {
+				slow.Diagonal(t, 2, i, j)
+				way(t, o, ends, func(n *network, from, to *bubble.Router) {
+					test(n, to, func() *topicSender { return publishOn(from.Connect("out"), target) })
+				})
 			})
-		})
+		}
 	}
 }
 

@@ -51,10 +51,12 @@ func (n *network) at(name string) *bubble.Router {
 
 // ways runs a test for each way that a message can take through edge routers.
 func ways(t *testing.T, o bubble.Options, test func(n *network, from, to *bubble.Router)) {
-	for _, ends := range []string{"E-E", "E-A", "E-B", "A-E", "B-E", "E-F"} {
+	for _, ends := range allWays {
 		way(t, o, ends, test)
 	}
 }
+
+var allWays = []string{"E-E", "E-A", "E-B", "A-E", "B-E", "E-F"}
 
 // way runs a test between two routers, such as "E-A".
 func way(t *testing.T, o bubble.Options, ends string, test func(n *network, from, to *bubble.Router)) {

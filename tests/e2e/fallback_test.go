@@ -31,11 +31,12 @@ func fallback(r *bubble.Router, address string, credit uint32) *Peer {
 func TestFallback(t *testing.T) {
 	slow.UnderRace(t)
 	o := bubble.Options{Addresses: []config.Address{{Prefix: "q", Fallback: true}}}
-	for _, from := range []string{"A", "E"} {
-		for _, last := range []string{"A", "B", "E", "F"} {
-			for _, to := range []string{"A", "B", "E", "F"} {
-				for _, anonymous := range []bool{false, true} {
+	for i, from := range []string{"A", "E"} {
+		for j, last := range []string{"A", "B", "E", "F"} {
+			for k, to := range []string{"A", "B", "E", "F"} {
+				for l, anonymous := range []bool{false, true} {
 					t.Run(fmt.Sprint(from, to, last, anonymous), func(t *testing.T) {
+						slow.Diagonal(t, 2, i, j, k, l)
 						synctest.Test(t, func(t *testing.T) {
 							n := edgeNetwork(t, o)
 							f := fallback(n.at(last), "q", 100)

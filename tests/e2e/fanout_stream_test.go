@@ -442,19 +442,24 @@ func TestFanOut_MoreBranchesThanStreamLinks(t *testing.T) {
 
 // With the default limits, a router gathers less than this message. The branches that wait for a stream link must take all of
 // it, or the others never finish and free theirs.
+// A message that does not fit is rejected after the stall timeout.
 func TestFanOut_PendingBranchesTakeAWholeMessage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o := topicOptions
-		o.Limits = config.Default("test").Listeners[0].Limits
-		o.Limits.MaxSessions, o.Limits.IdleTimeout = 64, 0 // 26 stream links
-		m := bubble.NewMesh(t, o, "A", "B").Line()
-		n := &filterNet{m, t, m.Router("A"), m.Router("B")}
-		receivers := n.subscribeMany(30, true)
-		senders := n.streamFrom(wideTopic, 1_500_000, n.first)
-		wait(3)
-		wantAccepted(t, senders)
-		wantWhole(t, 1, receivers...)
-	})
+	for size, want := range map[int64]messaging.StateKind{1_500_000: messaging.StateAccepted, 6 << 20: messaging.StateRejected} {
+		synctest.Test(t, func(t *testing.T) {
+			o := topicOptions
+			o.Limits = config.Default("test").Listeners[0].Limits
+			o.Limits.MaxSessions, o.Limits.IdleTimeout = 64, 0 // 26 stream links
+			m := bubble.NewMesh(t, o, "A", "B").Line()
+			n := &filterNet{m, t, m.Router("A"), m.Router("B")}
+			receivers := n.subscribeMany(30, true)
+			senders := n.streamFrom(wideTopic, size, n.first)
+			wait(25)
+			if got := outcomesOf(senders); got[want] != 1 {
+				t.Fatalf("the outcomes of %d bytes are %v, want %v", size, got, want)
+			}
+			wantWhole(t, outcomesOf(senders)[messaging.StateAccepted], receivers...)
+		})
+	}
 }
 
 // Without stream links the second branch of a message keeps all of it, so its size is limited.

@@ -119,10 +119,7 @@ func FuzzConn(f *testing.F) {
 // or in another order, so that every run of the tests has some of it.
 func TestConnTakesBrokenConversations(t *testing.T) {
 	slow.UnderRace(t)
-	rounds := 40
-	if testing.Short() {
-		rounds = 5
-	}
+	rounds := slow.Size(3, 40)
 	rnd := rand.New(rand.NewSource(1))
 	for i, c := range conversations() {
 		parts := split(c[1:])

@@ -19,13 +19,13 @@ func TestSites_FirstSiteMissesTheEndOfARotation(t *testing.T) {
 		orPanic(m.Dir("A").Move(t.Context(), "B"))
 		m.Settle()
 		orPanic(m.Dir("B").StartRotation(t.Context()))
-		wait(10)
+		wait(3)
 		cable.Cut()
 		if left := orPanic(m.Dir("B").FinishRotation(t.Context(), false)); len(left.Sites) != 1 {
 			t.Fatalf("the sites that have not confirmed are %v, want A", left.Sites)
 		}
 		m.Join("A", "B", 1)
-		wait(30)
+		wait(20)
 		a.Receiver("in", "q", 1)
 		m.Soon()
 		b.Sender("out", "q")

@@ -646,10 +646,10 @@ func (c *trader) send(calm bool) {
 // from there to a client, and comes again only if it had returned; each sender hears of each message what the
 // queue has said, and nothing is left.
 func TestRandomBrokers(t *testing.T) {
-	slow.Test(t)
+	slow.UnderRace(t)
 	seeds := 40
 	if testing.Short() {
-		seeds = 7
+		seeds = 3
 	}
 	for _, kind := range []string{"link routes", "auto-links", "fallback"} {
 		for seed := range seeds {

@@ -376,7 +376,7 @@ func (r *randomReceiver) detached() bool {
 // they were sent and once, each sender hears one outcome for each delivery, and
 // nothing is left.
 func TestRandomTraffic(t *testing.T) {
-	slow.Test(t)
+	slow.UnderRace(t)
 	t.Run("router", func(t *testing.T) { randomly(t, 60, (*world).oneRouter) })
 	t.Run("mesh", func(t *testing.T) { randomly(t, 25, (*world).interiorRouters) })
 	t.Run("edges", func(t *testing.T) { randomly(t, 25, (*world).edgeRouters) })
@@ -386,7 +386,7 @@ func TestRandomTraffic(t *testing.T) {
 // number of seeds; a sixth of them with -short.
 func randomly(t *testing.T, seeds int, topology func(*world, bubble.Options) (*bubble.Mesh, []*randomCable)) {
 	if testing.Short() {
-		seeds = max(seeds/6, 5)
+		seeds = seeds / 25
 	}
 	for _, d := range []config.Distribution{config.Balanced, config.Closest, config.Multicast} {
 		for _, redeliver := range []bool{false, true} {

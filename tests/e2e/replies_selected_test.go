@@ -162,7 +162,7 @@ func TestSelectedReply_ConsumersRaceWithReplies(t *testing.T) {
 // Few schedules let a consumer attach in the middle of a turn of the filter backlog.
 func TestSelectedReply_KeepsItsOrderInManySchedules(t *testing.T) {
 	slow.UnderRace(t)
-	for i := range 300 {
+	for i := range slow.Size(100, 300) {
 		t.Run(fmt.Sprint(i), bubbles(func(t *testing.T) {
 			r := bubble.New(t, bubble.Options{})
 			client := jmsClient(r, "client")

@@ -119,7 +119,7 @@ func randomMeshRuns(t *testing.T, c config.Address, seed int64) {
 // What TestRandomRuns says holds for senders and receivers at several routers, too. Only what is on its way when a connection
 // between routers is lost may come back, or be lost if it was sent settled.
 func TestRandomMeshRuns(t *testing.T) {
-	slow.Test(t)
+	slow.UnderRace(t)
 	seeded(t, 30, randomMeshRuns, map[string]config.Address{
 		"balanced":        {},
 		"balanced, again": {Redeliver: true},

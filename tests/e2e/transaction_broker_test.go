@@ -15,6 +15,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // The messages are far larger than a relay's queue and the broker's window, so most wait in stage one when the commit comes.
@@ -424,7 +425,7 @@ func TestTransactionMovesToTheBrokerOfItsFirstLink(t *testing.T) {
 // Clients move messages between queues, and commit, roll back, abort or crash at random, while the broker lags. Each
 // transaction takes effect completely or not at all, as its client is told.
 func TestRandomTransactions(t *testing.T) {
-	for seed := range uint64(16) {
+	for seed := range uint64(slow.Size(8, 16)) {
 		t.Run(fmt.Sprint(seed), bubbles(func(t *testing.T) {
 			n := newTxnNetwork(t, txnPaths[seed%4], bubble.Options{})
 			run := randomTxns{rand: rand.New(rand.NewPCG(seed, 0)), net: n}

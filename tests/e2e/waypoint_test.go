@@ -12,6 +12,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // echoes has a broker pass on each message that a link brings, over the link behind it.
@@ -37,10 +38,11 @@ func TestWaypoint(t *testing.T) {
 			{Address: "q", ContainerID: "broker", In: true, Phase: 1},
 		},
 	}
-	for _, at := range []string{"A", "B", "E", "F"} {
-		for _, from := range []string{"A", "E", "F"} {
-			for _, to := range []string{"A", "E", "F"} {
+	for i, at := range []string{"A", "B", "E", "F"} {
+		for j, from := range []string{"A", "E", "F"} {
+			for k, to := range []string{"A", "E", "F"} {
 				t.Run(fmt.Sprint(from, at, to), func(t *testing.T) {
+					slow.Diagonal(t, 3, i, j, k)
 					synctest.Test(t, func(t *testing.T) {
 						n := edgeNetwork(t, o)
 						in := n.at(to).Receiver("in", "q", 10)

@@ -34,6 +34,7 @@ func TestPlaceholder_OnlyWhereItWithholdsNothing(t *testing.T) {
 		"balanced, remote receiver": {"A-B", config.Address{}, beside(), messaging.StateAccepted},
 		"closest, remote receiver":  {"A-B", closest, beside(), messaging.StateAccepted},
 		"closest, at an edge":       {"E-A", closest, beside(), messaging.StateAccepted},
+		"closest, alone at an edge": {"E-A", closest, nil, messaging.StateReleased},
 		"short of memory":           {"A", config.Address{}, func(r *run) { r.near.router.LeaveFree(-1) }, messaging.StateReleased},
 	} {
 		t.Run(name, func(t *testing.T) {

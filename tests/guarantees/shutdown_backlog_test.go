@@ -9,6 +9,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	"sluice/tests/raw"
 )
 
@@ -136,7 +137,7 @@ func TestBacklog_UnequalLines(t *testing.T) {
 		lines := pairs[name]
 		for j, kind := range []string{"no worker", "slow worker", "ordered", "many queues", "small first job"} {
 			t.Run(name+"/"+kind, func(t *testing.T) {
-				onDiagonal(t, 3, i, j)
+				slow.Diagonal(t, 3, i, j)
 				c := rollingLine("A-B-C")
 				c.size = size{bytes: 4000}
 				executeWithoutLedger(t, c, func(r *run) {
@@ -312,8 +313,8 @@ func TestBacklog_HungWorkerBesideAHealthyOne(t *testing.T) {
 // The neighbour's memory limit lets a user create far fewer queues.
 func TestBacklog_ManyQueues(t *testing.T) {
 	const count = 700
-	for line, neighbour := range map[string]string{"A-B": "B", "E-A": "A"} {
-		c := changedLine(line, neighbour, func(c *config.Config) { c.Router.MemoryLimit = 16 << 20 })
+	for _, line := range []string{"E-A", "A-B"}[:slow.Size(1, 2)] {
+		c := changedLine(line, line[2:], func(c *config.Config) { c.Router.MemoryLimit = 16 << 20 })
 		executeWithoutLedger(t, c, func(r *run) {
 			s := r.readySender(r.near, "")
 			for _, queue := range numberedQueues(count) {

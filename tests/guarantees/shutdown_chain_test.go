@@ -92,20 +92,25 @@ func TestShutdown_JobsOfAWaitingSenderAreNoDeadLetters(t *testing.T) {
 	}
 }
 
-// Only one of two queues has a dead-letter address. The worker of the other needs almost the whole shutdown for its job.
+// Only one of two queues has a reader of dead letters. The worker of the other needs almost the whole shutdown for its job.
 func TestShutdown_RecallLeavesOtherQueuesAlone(t *testing.T) {
-	executeWithoutLedger(t, queueLine("A"), func(r *run) {
-		reader := r.worker(r.far, dead, 100, 0)
-		r.worker(r.far, queued, 10, time.Hour)
-		busy := r.worker(r.far, tasks, 1, 8500*time.Millisecond)
-		r.sleep(propagation)
-		r.sendAndLeave(queued, queued, 3)
-		r.sendAndLeave(tasks, tasks, 1)
-		r.timeShutdown(r.near.router)
-		if len(reader.received) != 3 || len(busy.received) != 1 {
-			r.Errorf("there are %d of 3 dead letters, and the other worker got its job %d times", len(reader.received), len(busy.received))
-		}
-		r.wantAllDone()
-		r.wantLogged(r.near.router, 0, "at shutdown")
+	line := lineWith("A", func(o *bubble.Options) {
+		o.Addresses = append(o.Addresses, config.Address{Prefix: "unread", WorkQueue: true, DeadLetterAddress: tasks})
 	})
+	for _, other := range []string{tasks, "unread"} {
+		executeWithoutLedger(t, line, func(r *run) {
+			reader := r.worker(r.far, dead, 100, 0)
+			r.worker(r.far, queued, 10, time.Hour)
+			busy := r.worker(r.far, other, 1, 8500*time.Millisecond)
+			r.sleep(propagation)
+			r.sendAndLeave(queued, queued, 3)
+			r.sendAndLeave(other, other, 1)
+			r.timeShutdown(r.near.router)
+			if len(reader.received) != 3 || len(busy.received) != 1 {
+				r.Errorf("there are %d of 3 dead letters, and the worker of %s got its job %d times", len(reader.received), other, len(busy.received))
+			}
+			r.wantAllDone()
+			r.wantLogged(r.near.router, 0, "at shutdown")
+		})
+	}
 }

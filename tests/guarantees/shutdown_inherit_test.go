@@ -13,6 +13,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // In each of these lines, the router at the index stops, and the worker is at the last router.
@@ -96,7 +97,7 @@ func TestInherit_OrderedJobsOutlastTheirRouter(t *testing.T) {
 			stopping, trouble := inheritLines[line], workerTroubles[name]
 			for k, kind := range []string{"accepted", "departed", "presettled"} {
 				t.Run(fmt.Sprint(line, "/", name, "/", kind), func(t *testing.T) {
-					onDiagonal(t, 3, i, j, k)
+					slow.Diagonal(t, 3, i, j, k)
 					c := rollingLine(line)
 					c.presettled = kind == "presettled"
 					queue, n := journal, 15
@@ -125,7 +126,7 @@ func TestInherit_JobsMoveOn(t *testing.T) {
 			for k, trouble := range sortedKeys(sizes) {
 				stopping, bytes := inheritLines[line], sizes[trouble]
 				t.Run(fmt.Sprint(line, "/", stopsToo, "/", trouble), func(t *testing.T) {
-					onDiagonal(t, 2, i, j, k)
+					slow.Diagonal(t, 2, i, j, k)
 					c := rollingLine(line)
 					c.size = size{bytes: bytes}
 					executeWithoutLedger(t, c, func(r *run) {

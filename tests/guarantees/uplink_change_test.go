@@ -80,13 +80,14 @@ func TestUplinkChange_MovesLargeMessages(t *testing.T) {
 						}
 						r.sleep(propagation)
 						s := r.readySender(edge, f.senderTarget())
-						for range 10 {
+						rounds := slow.Size(5, 10)
+						for range rounds {
 							f.offer(s, 200, 100, traits{})
 							f.offer(s, 1, large, traits{})
 						}
 						r.sleep(700 * time.Millisecond)
 						r.timeShutdown(r.routers[0])
-						r.await(2*time.Minute, "the sender", func() bool { return s.sent == 2010 })
+						r.await(2*time.Minute, "the sender", func() bool { return s.sent == 201*rounds })
 						r.wantAll(workers...)
 						if address[0] != jobs { // jobs on the new route may overtake those that the stopping router still has
 							r.wantSorted(workers...)

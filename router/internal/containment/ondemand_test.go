@@ -20,7 +20,7 @@ import (
 
 // Each transition is forbidden in turn, for a JMS client that sends to link routes and a waypoint.
 func TestOnDemand_ForbiddenEventCostsOneConnection(t *testing.T) {
-	slow.Test(t)
+	slow.UnderRace(t)
 	missed := forbidEach(t, ondemand.ForbidEach, func(t *testing.T) (provoked bool) {
 		for _, atEdge := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) { provoked = provokeOnDemand(t, atEdge) || provoked })

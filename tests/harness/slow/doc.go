@@ -13,6 +13,7 @@
 //	Test         skipped     skipped          runs
 //	UnderRace    runs        skipped          runs
 //	Matrix       a sample    a sample         a sample
+//	Diagonal     a sample    a sample         a sample
 //	Bulk         skipped     skipped          skipped
 //
 // CI runs all of them without the race detector, and "make race" runs all with it. Try to make a test cheaper before

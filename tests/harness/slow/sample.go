@@ -34,3 +34,24 @@ func Cell(t testing.TB) {
 		t.Skipf(`a quick run has one in %d cells; "make test-all" has all`, m.oneIn)
 	}
 }
+
+// Diagonal skips, with -short, a cell of a matrix unless the sum of its coordinates is a multiple of n. If one dimension has at
+// least n values, every combination of the other dimensions still runs.
+func Diagonal(t testing.TB, n int, coordinates ...int) {
+	t.Helper()
+	sum := 0
+	for _, c := range coordinates {
+		sum += c
+	}
+	if testing.Short() && sum%n != 0 {
+		t.Skipf(`a quick run has one in %d cells; "make test-all" has all`, n)
+	}
+}
+
+// Size returns the first number with -short, and otherwise the second.
+func Size(quick, full int) int {
+	if testing.Short() {
+		return quick
+	}
+	return full
+}

@@ -36,7 +36,7 @@ func (m *mesh) handshake(dir, address string, verify bool) error {
 }
 
 func TestRotation(t *testing.T) {
-	slow.Test(t)
+	slow.UnderRace(t)
 	withCA(t, func(m *mesh) {
 		paris := m.dir("paris")
 		m.add("rome", enroll.Interior, "paris", true)
@@ -132,7 +132,7 @@ func TestClientsFollowARestoreAndARotation(t *testing.T) {
 }
 
 func TestRestoreABackupFromTheOverlap(t *testing.T) {
-	slow.Test(t)
+	slow.UnderRace(t)
 	for _, site := range []string{"paris", "rome"} {
 		withCA(t, func(m *mesh) {
 			m.add("rome", enroll.Interior, "paris", true)

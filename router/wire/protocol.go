@@ -14,8 +14,18 @@ import (
 // with different numbers, the one with the higher number decides whether they can work together.
 const Protocol uint32 = 1 // 0.9
 
+// These are the capabilities that a router has offered since 0.8, which looks for each of them.
+var (
+	// TrunkCapabilities are offered between interior routers.
+	TrunkCapabilities = []amqp.Symbol{CapSure, CapCredit, CapFilters, CapTurns, CapTethers, CapGone, CapHandover}
+	// EdgeCapabilities are offered by an edge router.
+	EdgeCapabilities = []amqp.Symbol{CapSure, CapCredit, CapFilters, CapTopics, CapTurns, CapTethers, CapGone}
+	// HubCapabilities are offered to an edge router. They include TrunkCapabilities.
+	HubCapabilities = slices.Concat(EdgeCapabilities, []amqp.Symbol{CapJobs, CapHandover})
+)
+
 // IsSluice reports whether an open frame comes from a sluice router, as opposed to Qpid Dispatch. Such a router knows every
-// extension of the previous release. The other capabilities are still offered, because a router of 0.8 looks for each of them.
+// extension of the previous release.
 func IsSluice(open *frames.Open) bool { return slices.Contains(open.OfferedCapabilities, CapSure) }
 
 // CheckRelease returns the error with which to refuse a sluice router that is older than 0.8, and nil for any other peer.
@@ -40,9 +50,13 @@ func predates08(open *frames.Open) bool {
 		return false
 	}
 	if _, isEdge := encoding.Lookup(open.Properties, string(PropInstance)); !isEdge {
-		return !slices.Contains(open.OfferedCapabilities, CapHandover)
+		return lacksAny(open, TrunkCapabilities)
 	}
 	value, _ := encoding.Lookup(open.Properties, "version")
 	version, _ := value.String()
-	return !slices.Contains(open.OfferedCapabilities, CapGone) || oldEdgeVersion.Match(version)
+	return lacksAny(open, EdgeCapabilities) || oldEdgeVersion.Match(version)
+}
+
+func lacksAny(open *frames.Open, capabilities []amqp.Symbol) bool {
+	return slices.ContainsFunc(capabilities, func(c amqp.Symbol) bool { return !slices.Contains(open.OfferedCapabilities, c) })
 }

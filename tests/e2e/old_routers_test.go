@@ -26,8 +26,12 @@ type releasedRouter struct {
 func (r releasedRouter) open(t *testing.T) *frames.Open {
 	open := peer.Open("old")
 	open.OfferedCapabilities = []amqp.Symbol{qd.CapRelay, qd.CapStreaming}
-	for capability, since := range map[amqp.Symbol]int{wire.CapSure: 1, wire.CapCredit: 2, wire.CapTurns: 3, wire.CapGone: 5, wire.CapHandover: 8} {
-		if r.release >= since && (capability != wire.CapHandover || !r.edge) {
+	since := map[amqp.Symbol]int{wire.CapSure: 1, wire.CapCredit: 2, wire.CapFilters: 2, wire.CapTethers: 2, wire.CapTopics: 3, wire.CapTurns: 3, wire.CapGone: 5}
+	if !r.edge {
+		since[wire.CapHandover] = 8
+	}
+	for capability, release := range since {
+		if r.release >= release {
 			open.OfferedCapabilities = append(open.OfferedCapabilities, capability)
 		}
 	}

@@ -49,7 +49,7 @@ func (s *Server) client(c *connection, _ *transport.Config, l *config.Limits) ad
 
 // trunk creates the peer for another interior router.
 func (s *Server) trunk(c *connection, cfg *transport.Config, l *config.Limits) admission.Peer {
-	c.openAsRouter(cfg, wire.CapSure, wire.CapCredit, wire.CapFilters, wire.CapTurns, wire.CapTethers, wire.CapGone, wire.CapHandover)
+	c.openAsRouter(cfg, wire.TrunkCapabilities)
 	return &trunk.Trunk{
 		Router: s.shared, ID: c.ID, Cost: c.cost, Network: s.state.Network, Picture: s.state.Network.Picture(), Exchange: s.state.Exchange,
 		Budgets: s.budgets(l), Connects: cfg.Client, VerifiedID: c.verifiesID(),
@@ -58,21 +58,21 @@ func (s *Server) trunk(c *connection, cfg *transport.Config, l *config.Limits) a
 
 // edge creates the peer for an edge connection: the uplink at an edge router, or the edge router at an interior router.
 func (s *Server) edge(c *connection, cfg *transport.Config, l *config.Limits) admission.Peer {
-	c.openAsRouter(cfg, wire.CapSure, wire.CapCredit, wire.CapFilters, wire.CapTopics, wire.CapTurns, wire.CapTethers, wire.CapGone)
 	if s.Uplinks != nil {
+		c.openAsRouter(cfg, wire.EdgeCapabilities)
 		c.say(wire.PropInstance, uint64(clock.At(s.state.Started)))
 		if s.cfg.Transient {
 			c.say(wire.PropTransient, true)
 		}
 		return &uplink.Uplink{Shared: s.Uplinks, ID: c.ID, Budgets: s.budgets(l)}
 	}
-	cfg.OfferedCapabilities = append(cfg.OfferedCapabilities, wire.CapJobs, wire.CapHandover)
+	c.openAsRouter(cfg, wire.HubCapabilities)
 	return &edges.Edge{Address: c.Host, Edges: s.state.Edges, Budgets: s.budgets(l)}
 }
 
 // openAsRouter adds the capabilities and properties of a connection between routers to this router's open. The extensions of
 // sluice are only offered: no router looks for them among the desired capabilities, and the frame has to fit into 512 bytes.
-func (c *connection) openAsRouter(cfg *transport.Config, extensions ...amqp.Symbol) {
+func (c *connection) openAsRouter(cfg *transport.Config, extensions []amqp.Symbol) {
 	cfg.DesiredCapabilities = []amqp.Symbol{qd.CapRelay, qd.CapStreaming}
 	cfg.OfferedCapabilities = slices.Concat(cfg.DesiredCapabilities, extensions)
 	c.say(qd.PropAnnotations, int32(1))

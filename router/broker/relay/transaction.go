@@ -138,7 +138,7 @@ func (ts *Transactions) join(s messaging.DeliveryState, r *Relay) (*txn, *amqp.E
 		}
 	case t.discharged:
 		if r.request.FromRouter {
-			t.fail("an older router on the path has let the commit overtake a message; upgrade that router")
+			t.fail("a Qpid Dispatch router on the path has let the commit overtake a message; replace that router")
 		}
 	case t.coordinator.relay.far.conn != r.far.conn:
 		refusal := amqp.Errorf(amqp.CondNotAllowed, "the link for %.256q leads to another broker or broker connection than the transaction; %s",

@@ -133,7 +133,7 @@ func (r *compactReader) count() int {
 	return int(n)
 }
 
-// text accepts only UTF-8, since it goes on to older routers and to management as an AMQP string.
+// text accepts only UTF-8, since it goes on to Qpid Dispatch and to management as an AMQP string.
 func (r *compactReader) text() string {
 	n := r.count()
 	if !utf8.Valid(r.rest[:n]) {

@@ -39,13 +39,13 @@ const (
 	sizeLarge
 )
 
-// Older releases ignore keys beyond these limits, which apply to the keys of one router and to the keys of all routers.
+// A mesh with Qpid Dispatch stays within these limits, which apply to the keys of one router and to the keys of all routers.
 const (
 	smallAddresses = 131072
 	smallKeys      = 1 << 20
 )
 
-// HasSmallRouters reports whether there is a path to a router of an older release, or of Qpid Dispatch.
+// HasSmallRouters reports whether there is a path to a router of Qpid Dispatch.
 func (e *Engine) HasSmallRouters() bool {
 	return slices.ContainsFunc(e.sorted, func(r *router) bool { return r.size == sizeSmall && r.reachable })
 }

@@ -6,8 +6,8 @@ package mesh
 //   - A router that learns of a change of the topology sends its pending RA at once.
 //   - Until the paths have settled again, it floods deltas, and sends an RA behind each of its own.
 //
-// Older sluice routers flood everything, which includes the tree. Qpid Dispatch drops messages by their number of hops, and
-// learns of changes late, so the paths of a mesh with it never count as settled.
+// Qpid Dispatch drops messages by their number of hops, and learns of changes late, so the paths of a mesh with it never count as
+// settled.
 
 // settled reports whether all routers can be taken to agree on the trees.
 func (e *Engine) settled() bool {

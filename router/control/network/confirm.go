@@ -82,7 +82,7 @@ func (n *Network) confirmEdges(sides []*links.Side, done func()) {
 	n.cfg.Table.Topics.AfterRefresh(func() {
 		each := afterCalls(len(sides), done)
 		for _, s := range sides {
-			if s.Confirm == nil { // an older router
+			if s.Confirm == nil { // Qpid Dispatch
 				each()
 			} else {
 				s.Confirm(each)

@@ -99,7 +99,7 @@ func (a *Abort) explain() (cause, remedy string) {
 	}
 	return "the message was streamed despite wholeBytes, or before that was set",
 		"Raise memoryLimit at the routers that count messages in the column streamed of sluice stat general --all -o wide. " +
-			"If none does, the message was larger than wholeBytes or older than the setting, or passed a router of an older release"
+			"If none does, the message was larger than wholeBytes or older than the setting, or passed a router of Qpid Dispatch"
 }
 
 // text returns the predicate of a sentence about a stuck receiver. The argument from names the receiver's addresses.

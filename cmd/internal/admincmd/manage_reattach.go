@@ -101,7 +101,7 @@ func (r *reattachment) findRouters(ctx context.Context) error {
 }
 
 // list returns the addresses with pending changes, and the exchanges that feed those addresses. It removes the routers that
-// do not support REATTACH from r.nodes.
+// do not support REATTACH, which run Qpid Dispatch, from r.nodes.
 func (r *reattachment) list(ctx context.Context) (pending, exchanges []string, err error) {
 	answers := r.step(ctx, "list", r.arguments)
 	answers = slices.DeleteFunc(answers, func(a answer) bool {
@@ -183,19 +183,17 @@ func (r *reattachment) drain(ctx context.Context, pending, paused []string) erro
 	}
 }
 
-// describeJobs describes the jobs in the answers to the step "list", or returns "" if there are none. Routers before 0.8
-// do not count them.
+// describeJobs describes the jobs in the answers to the step "list", or returns "" if there are none. It also names the
+// routers that did not answer.
 func describeJobs(answers []answer) string {
 	var total int64
 	var uncounted, parts []string
 	for _, a := range answers {
-		counted := a.err == nil
 		for _, body := range a.bodies {
-			n, ok := encoding.Integer(body["jobs"])
-			total = total + n
-			counted = counted && ok
+			n, _ := encoding.Integer(body["jobs"])
+			total += n
 		}
-		if !counted {
+		if a.err != nil {
 			uncounted = append(uncounted, a.node.Name)
 		}
 	}

@@ -57,7 +57,7 @@ type reloadReport struct {
 	Problems []reloadProblem `json:"problems"`
 	Error    string          `json:"error,omitempty"` // why there is no result
 
-	// The addresses that are in use and so keep their old settings. Older routers do not report them.
+	// The addresses that are in use and so keep their old settings.
 	Pending      []string `json:"pending,omitempty"` // the first few names; PendingCount counts all
 	PendingCount int      `json:"pendingCount,omitempty"`
 
@@ -174,7 +174,7 @@ func reloadFailure(err error) string {
 		return err.Error() + `; it may have reloaded anyway; check with "sluice stat log ROUTER"`
 	}
 	if refused, ok := errors.AsType[*management.StatusError](err); ok && refused.Code == http.StatusNotImplemented {
-		return "this router is too old to reload on request; send it SIGHUP, or restart it if it is Qpid Dispatch"
+		return "this router cannot reload; restart it if it is Qpid Dispatch"
 	}
 	return err.Error()
 }

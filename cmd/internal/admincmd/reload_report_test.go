@@ -35,7 +35,7 @@ func TestReloadResult(t *testing.T) {
 		{fixedAnswer{body: map[string]any{"reloaded": true, "detailsFile": 1}}, 1, invalid},
 		{fixedAnswer{err: &management.StatusError{Code: 403}}, 1, "A: 403 Forbidden\n"},
 		{fixedAnswer{err: &management.StatusError{Code: 501}}, 1,
-			"A: this router is too old to reload on request; send it SIGHUP, or restart it if it is Qpid Dispatch\n"},
+			"A: this router cannot reload; restart it if it is Qpid Dispatch\n"},
 	} {
 		r := reloadRouter(t.Context(), stat.Router{ID: "A", Node: c.answer})
 		if r.status != c.status || r.text() != c.text {

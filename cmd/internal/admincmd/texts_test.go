@@ -1,6 +1,7 @@
 package admincmd
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -70,7 +71,7 @@ func TestReattachDropsSilentRouters(t *testing.T) {
 func TestReattachNamesRoutersThatCannotCountJobs(t *testing.T) {
 	got := describeJobs([]answer{
 		{bodies: []map[string]any{{"jobs": int64(2)}, {"jobs": int64(3)}}},
-		{node: &management.Node{Name: "router B"}, bodies: []map[string]any{{"pending": []any{"q"}}}},
+		{node: &management.Node{Name: "router B"}, err: errors.New("no answer")},
 	})
 	if got != "5 jobs (already accepted, or without a waiting sender), and any accepted jobs at router B, which could not count them" {
 		t.Error(got)

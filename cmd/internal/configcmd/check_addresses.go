@@ -37,7 +37,7 @@ func addressesInUse(ctx context.Context, a *command.Agents) ([]string, error) {
 	for typ, attributes := range map[string][]string{"router.address": {"key"}, "subscription": {"key", "address"}} {
 		for page, err := range (management.Query{Type: management.FullType(typ), Attributes: attributes}).Run(ctx, a.Here(client)) {
 			if _, refused := errors.AsType[*management.StatusError](err); refused && typ == "subscription" {
-				break // an older router does not know the type
+				break // Qpid Dispatch does not know the type
 			}
 			if err != nil {
 				return nil, err

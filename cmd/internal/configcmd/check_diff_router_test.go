@@ -104,8 +104,8 @@ func TestDiffAgainstARunningRouter(t *testing.T) {
 	check("", loopbackListener+proxy+"address: [{prefix: jobs}, {name: gone, prefix: gone, priority: 7}]", "+ address gone/#\n"+made)
 }
 
-// olderRouter returns a connection to an agent that knows only the types and operations of Qpid Dispatch.
-func olderRouter(t *testing.T, tables map[string]*agenttest.Table) *command.Agents {
+// dispatchRouter returns a connection to an agent that knows only the types and operations of Qpid Dispatch.
+func dispatchRouter(t *testing.T, tables map[string]*agenttest.Table) *command.Agents {
 	t.Helper()
 	url := startRouter(t, loopbackListener)
 	for _, name := range schema.FileNames() {
@@ -132,8 +132,8 @@ func olderRouter(t *testing.T, tables map[string]*agenttest.Table) *command.Agen
 	return agents
 }
 
-func TestDiffAgainstAnOlderRouter(t *testing.T) {
-	agents := olderRouter(t, map[string]*agenttest.Table{
+func TestDiffAgainstDispatch(t *testing.T) {
+	agents := dispatchRouter(t, map[string]*agenttest.Table{
 		"router":                {Attributes: []string{"identity", "id"}, Rows: [][]any{{"1", "old"}}},
 		"router.config.address": {Attributes: []string{"identity", "prefix"}, Rows: [][]any{{"2", "jobs"}}},
 		"router.address":        {Attributes: []string{"identity", "key"}, Rows: [][]any{{"3", "M0jobs/b"}, {"4", "Llocal"}, {"5", "M0jobs/a"}}},
@@ -160,7 +160,7 @@ func TestDiffAgainstAnOlderRouter(t *testing.T) {
 }
 
 func TestDiffAgainstAConfigurationOfANewerRouter(t *testing.T) {
-	agents := olderRouter(t, map[string]*agenttest.Table{"router": {Attributes: []string{"identity", "mode"}, Rows: [][]any{{"1", "orbital"}}}})
+	agents := dispatchRouter(t, map[string]*agenttest.Table{"router": {Attributes: []string{"identity", "mode"}, Rows: [][]any{{"1", "orbital"}}}})
 	file, _ := load(t, "router: {id: R}")
 	_, _, _, err := runningConfig(t.Context(), agents, file)
 	if !regexp.MustCompile(`^the running router has a configuration that this version of sluice cannot read: .*"orbital"`).MatchString(fmt.Sprint(err)) {

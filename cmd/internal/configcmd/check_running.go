@@ -27,7 +27,7 @@ func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (
 		q := management.Query{Type: entity.FullName()}
 		for page, err := range q.Run(ctx, a.Here(client)) {
 			if err != nil && entity.Support == schema.Own && ctx.Err() == nil {
-				break // an older router does not know the type
+				break // Qpid Dispatch does not know the type
 			}
 			if err != nil {
 				return nil, nil, nil, command.NotAnswered(ctx, err)

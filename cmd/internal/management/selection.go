@@ -2,8 +2,7 @@ package management
 
 import "sluice/amqp/encoding"
 
-// A Selection asks the router to filter, sort and limit the rows of a query. Older routers and Qpid Dispatch ignore it, and
-// send all rows.
+// A Selection asks the router to filter, sort and limit the rows of a query. Qpid Dispatch ignores it, and sends all rows.
 type Selection struct {
 	Where   []Condition // all must hold
 	OrderBy []string    // attribute names; the prefix "-" means descending order

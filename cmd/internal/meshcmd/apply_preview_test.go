@@ -24,10 +24,8 @@ func loadMesh(t *testing.T, text string) *config.Mesh {
 }
 
 func TestPreviewWarnings(t *testing.T) {
-	const policy = "policy: {enableVhostPolicy: yes}\nvhost: {hostname: v, groups: {g: {users: '*', remoteHosts: '*'}}, tenant: "
-	shared, tenant := loadMesh(t, policy+"no}"), loadMesh(t, policy+"yes}")
 	route := loadMesh(t, "linkRoute: {prefix: q, direction: in, connection: broker}")
-	ready, offline := enroll.SiteAnswer{Site: "a", Reach: enroll.Answered}, enroll.SiteAnswer{Site: "a", Reach: enroll.Offline}
+	ready := enroll.SiteAnswer{Site: "a", Reach: enroll.Answered}
 	hasBroker, refusing := ready, ready
 	hasBroker.Connections, refusing.Failure = []string{"broker"}, "conflict"
 	for i, c := range []struct {
@@ -35,9 +33,6 @@ func TestPreviewWarnings(t *testing.T) {
 		answer enroll.SiteAnswer
 		want   []string
 	}{
-		{tenant, offline, []string{"? tenants"}},
-		{tenant, ready, nil},
-		{shared, offline, nil},
 		{route, ready, []string{"? connection broker"}},
 		{route, hasBroker, nil},
 		{route, refusing, nil},

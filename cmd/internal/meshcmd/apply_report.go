@@ -127,9 +127,6 @@ func (r *publishReport) addPreview(current, next *config.Mesh, answers []enroll.
 			add(command.PlanLine{Sign: "?", What: command.Plural(a.Omitted, "more line"), Text: "not shown"}, a.Site, false)
 		}
 	}
-	if offline := r.sitesIn(string(enroll.Offline)); offline != nil && hasTenants(next) {
-		add(command.PlanLine{Sign: "?", What: "tenants", Text: "a site that runs sluice 0.4 or older keeps its earlier rules, and does not confine tenants; check the version of " + sitesText(offline)}, "", false)
-	}
 	for _, name := range next.RouteConnections() {
 		if !connections[name] && len(r.refusing()) == 0 {
 			add(command.PlanLine{Sign: "?", What: "connection " + name, Text: "no site that answered has a listener or connector of this name with role: route-container, so its link routes lead nowhere"}, "", false)
@@ -142,10 +139,6 @@ func (r *publishReport) addPreview(current, next *config.Mesh, answers []enroll.
 func sectionsOf(m *config.Mesh) *config.Config {
 	c, _ := new(config.Config).WithMesh(m)
 	return cmp.Or(c, new(config.Config))
-}
-
-func hasTenants(m *config.Mesh) bool {
-	return slices.ContainsFunc(sectionsOf(m).Vhosts, func(v config.Vhost) bool { return v.Tenant })
 }
 
 func (r *publishReport) addWorkQueues(next *config.Mesh) {

@@ -21,7 +21,7 @@ type valueChange struct {
 
 // addValues adds the old and new attribute values to the lines of the routers' preview. It takes them from the two versions
 // of the mesh configuration, whose settings include no passwords or keys. The output therefore shows nothing from a site's
-// own files, and works with older routers, which do not report values.
+// own files.
 func (r *publishReport) addValues(current, next *config.Mesh) {
 	lines := map[string]*meshChange{} // the first line about each entity
 	for i, c := range slices.Backward(r.Changes) {

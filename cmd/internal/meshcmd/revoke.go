@@ -37,6 +37,5 @@ func meshRevoke(c *cli.Context, dir enroll.Dir, name string) error {
 	default:
 		command.Notef(c, "Revoked %s.", name)
 	}
-	noteNames(c, "These sites run an older sluice. Upgrade them, or change their connectors that name the revoked site: %s.", r.Legacy)
 	return nil
 }

@@ -52,8 +52,7 @@ func finishRotation(c *cli.Context, dir enroll.Dir) error {
 		return err
 	}
 	command.Notef(c, "The CA's old key is deleted. Each site stops trusting it as soon as it receives this change. Back up this directory again.")
-	noteNames(c, "These sites catch up by themselves when they are online and can write their directory, "+
-		"unless they run an older sluice: %s.", left.Sites)
+	noteNames(c, "These sites catch up by themselves when they are online and can write their directory: %s.", left.Sites)
 	noteNames(c, "These clients cannot connect until they run \"sluice mesh renew\": %s.", left.Clients)
 	noteNames(c, "These invitations are void: %s.", left.Invitations)
 	command.Notef(c, "An application that has not read the new files fails at its next reconnect; restart it now.")

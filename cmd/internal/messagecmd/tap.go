@@ -128,9 +128,9 @@ func (p *tapPrinter) printAll(ctx context.Context, inbox *client.Inbox, receiver
 }
 
 // attachTap attaches the link that requests a tap. A router that supports taps offers tapCapability in its attach even if it
-// then refuses the tap, so a missing capability means that taps are not supported.
+// then refuses the tap, so a missing capability means another server, such as Qpid Dispatch.
 func attachTap(ctx context.Context, conn *goamqp.Conn, inbox *client.Inbox, request map[string]any) (*goamqp.Receiver, error) {
-	unsupported := command.Messagesf("the server does not support taps; connect to a newer sluice router")
+	unsupported := command.Messagesf("the server does not support taps; connect to a sluice router")
 	if command.BrokerOf(conn) != "" { // a broker would create a queue named after the source
 		return nil, unsupported
 	}

@@ -189,8 +189,8 @@ func trace(ctx context.Context, a *command.Agents, routers, edges []string, body
 	first := node(start, len(edges) > 0)
 	for {
 		reply, err := first.Call(ctx, &management.Request{Operation: "GET-TRACE", Body: body})
-		if statusCode(err) == http.StatusNotImplemented {
-			return nil, command.Messagesf("%s does not support trace; upgrade it, or start at another router with --router", first.Name)
+		if statusCode(err) == http.StatusNotImplemented { // Qpid Dispatch
+			return nil, command.Messagesf("%s does not support trace; start at a sluice router with --router", first.Name)
 		} else if err != nil {
 			return nil, err
 		}

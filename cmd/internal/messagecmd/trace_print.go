@@ -51,12 +51,7 @@ func (r *traceResult) text() string {
 	var b strings.Builder
 	r.Path.write(&b, "", "")
 	b.WriteByte('\n')
-	summary := r.Summary
-	// Older routers say that the message would be delivered, which they cannot know.
-	if ends, older := strings.CutPrefix(summary, "The message would be delivered. It can reach "); older {
-		summary = "The message can reach " + strings.TrimSuffix(ends, ".") + ", which may still reject or release it."
-	}
-	writeWrapped(&b, "", "", summary)
+	writeWrapped(&b, "", "", r.Summary)
 	for _, note := range r.Notes {
 		writeWrapped(&b, "", "  ", "Incomplete: "+note+".")
 	}

@@ -22,10 +22,3 @@ func TestTraceTextFitsAndEscapes(t *testing.T) {
 		t.Errorf("%d of 200 characters of the name are shown", n)
 	}
 }
-
-func TestTraceOfOlderRouterPromisesNoDelivery(t *testing.T) {
-	text := (&traceResult{Summary: "The message would be delivered. It can reach 1 broker."}).text()
-	if !strings.HasSuffix(text, "\nThe message can reach 1 broker, which may still reject or release it.\n") {
-		t.Error(text)
-	}
-}

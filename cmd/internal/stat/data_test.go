@@ -135,8 +135,8 @@ func sluice() *agenttest.Agent {
 		map[string]any{"kind": "link", "count": uint64(900), "last": int64(1_700_000_000), "rule": "group devices", "reason": "link disallowed", "others": true},
 	)
 	a.Tables["problem"] = rows(
-		map[string]any{"name": "lost-router/B", "kind": "lost-router", "subject": "B", "since": int64(1_700_000_000), "text": "router B is lost", "advice": "Take it off the list", "command": "sluice manage forget B"},
-		map[string]any{"name": "certificate/tls", "kind": "certificate", "subject": "tls", "since": int64(1_700_000_000), "text": "the certificate ends in 2 days", "advice": "Put a new one in its place", "command": "sluice stat ssl-profiles tls"},
+		map[string]any{"name": "lost-router/B", "kind": "lost-router", "heading": "Router B is lost", "rank": int32(0), "cause": "router/B", "subject": "B", "since": int64(1_700_000_000), "text": "router B is lost", "advice": "Take it off the list", "command": "sluice manage forget B"},
+		map[string]any{"name": "certificate/tls", "kind": "certificate", "heading": "A certificate expires", "rank": int32(9), "subject": "tls", "since": int64(1_700_000_000), "text": "the certificate ends in 2 days", "advice": "Put a new one in its place", "command": "sluice stat ssl-profiles tls"},
 	)
 	a.Tables["log"] = rows(map[string]any{"name": "log/DEFAULT", "identity": "log/DEFAULT", "module": "DEFAULT", "enable": "info+", "outputFile": "stderr"})
 	a.Log = [][]any{

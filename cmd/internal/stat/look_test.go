@@ -91,7 +91,7 @@ func TestStuck_StreamsTogether(t *testing.T) {
 	a := sluice()
 	stream := func(id, address string, waited int) map[string]any {
 		l := stages(link9, 2048, 0, 2<<20, 600<<10, "outcome", "B", uint32(waited))
-		return like(l, "identity", id, "linkType", "inter-router", "owningAddr", nil, waitsForAddress, address)
+		return like(l, "identity", id, "linkType", "inter-router", "owningAddr", nil, waitsForAddress, address, "streamWaitsFor", nil)
 	}
 	a.Tables["router.link"] = rows(stream("31", "M0big", 12), stream("32", "M0big", 40), stream("33", "M0big", 20), stream("34", "M0other", 11))
 	got := shownBy(t, Options{View: Stuck, Wide: true}, a)

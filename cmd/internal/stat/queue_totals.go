@@ -27,7 +27,7 @@ var queueAttributes = []string{
 // trafficQuery reads the figures of a router's addresses.
 var trafficQuery = management.Query{Type: schema.Prefix + "traffic", Wanted: []string{
 	"address", "dynamic", "linkRouted", "workQueueSettings", "receivers", "brokerReceivers", "waiting", "unsettled", "underWay",
-	"paused", "retrying", "oldestJobSeconds", "deadLetters", "rejected", "expired",
+	"retrying", "oldestJobSeconds", "deadLetters",
 }}
 
 // sectionQuery reads the address sections of a router's configuration.
@@ -38,8 +38,8 @@ var sectionQuery = management.Query{
 // unreachableQuery reads the routers that a router misses at this moment.
 var unreachableQuery = management.Query{Type: schema.Prefix + "router", Wanted: []string{"unreachableRouters"}}
 
-// absenceQuery reads the problems that name a router which has dropped out of the mesh. They can take 20 s to appear, but older
-// routers have nothing else.
+// absenceQuery reads the problems that name a router which has dropped out of the mesh. They can take 20 s to appear, but
+// sluice 0.8 lacks the attribute of unreachableQuery.
 var absenceQuery = management.Query{Type: schema.Prefix + "problem", Wanted: []string{"kind", "subject"}}
 
 // An addressTotal is the sum of one address over all routers. It is also kept for an address that is no work queue, because
@@ -49,8 +49,6 @@ type addressTotal struct {
 	deadLetterAddress                              string
 	queued, retrying, unsettled, underWay, workers int64 // queued includes retrying
 	oldestSeconds, deadLetters                     int64
-	oldestUnreported, deadLettersUnreported        bool
-	heldAtOlder                                    bool // a worker at a router of an older release has a job, whose age only its sender's router reports
 }
 
 // A section is an address section of a router's configuration.
@@ -65,7 +63,6 @@ type queueReport struct {
 	traffic  []Record
 	sections []section
 	absent   []string // IDs of the routers that it misses
-	older    bool     // it lacks the attributes retrying, oldestJobSeconds and deadLetters
 }
 
 // queueTotals collects the reports of all routers.
@@ -74,7 +71,6 @@ type queueTotals struct {
 	sections  map[address.Pattern]section // of work queues
 	used      map[address.Pattern]bool    // the sections that apply to a listed address
 	absent    map[string]bool
-	older     []string // router IDs
 }
 
 // combineQueues returns one row for each work queue. It fails only if no router has answered.
@@ -108,11 +104,6 @@ func combineQueues(ctx context.Context, l *Look, routers []Router) (*management.
 		l.Notes = append(l.Notes, "no address is a work queue; \"sluice guide work-queues\" shows how to configure one, "+
 			"and \"sluice stat traffic --all\" shows the other addresses")
 	}
-	if len(totals.older) > 0 && len(page.Rows) > 0 {
-		slices.Sort(totals.older)
-		l.Notes = append(l.Notes, "an older release runs at "+routerList(totals.older)+
-			": it reports neither the age of its jobs nor their dead letters, and may count retrying jobs as waiting")
-	}
 	return page, nil
 }
 
@@ -139,23 +130,23 @@ func askForQueues(ctx context.Context, routers []Router, findAbsent bool) (*queu
 	askEach(routers, func(i int) {
 		report, err := readQueues(ctx, routers[i], findAbsent)
 		if err != nil {
-			failed[i] = unsupported(err, "this router does not report its work queues")
+			failed[i] = unsupported(err, "this router does not report its work queues") // Qpid Dispatch
 			return
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		totals.add(routers[i].ID, report)
+		totals.add(report)
 	})
 	return totals, failed
 }
 
 func readQueues(ctx context.Context, r Router, findAbsent bool) (*queueReport, error) {
-	traffic, attributes, err := readAll(ctx, r, trafficQuery)
+	traffic, err := readAll(ctx, r, trafficQuery)
 	if err != nil {
 		return nil, err
 	}
-	report := &queueReport{traffic: traffic, older: !slices.Contains(attributes, "retrying")}
-	sections, _, err := readAll(ctx, r, sectionQuery)
+	report := &queueReport{traffic: traffic}
+	sections, err := readAll(ctx, r, sectionQuery)
 	if err != nil {
 		return nil, err
 	}
@@ -171,14 +162,14 @@ func readQueues(ctx context.Context, r Router, findAbsent bool) (*queueReport, e
 
 // readAbsent returns the IDs of the routers that r misses.
 func readAbsent(ctx context.Context, r Router) (ids []string, err error) {
-	self, _, err := readAll(ctx, r, unreachableQuery)
+	self, err := readAll(ctx, r, unreachableQuery)
 	if err != nil {
 		return nil, err
 	}
 	for i := range self {
 		ids = append(ids, self[i].texts("unreachableRouters")...)
 	}
-	problems, _, err := readAll(ctx, r, absenceQuery)
+	problems, err := readAll(ctx, r, absenceQuery)
 	for _, p := range problems {
 		if kind := measure.ProblemKind(p.text("kind")); kind == measure.LostRouter || kind == measure.UnreachableSite {
 			ids = append(ids, p.text("subject"))
@@ -187,18 +178,15 @@ func readAbsent(ctx context.Context, r Router) (ids []string, err error) {
 	return ids, err
 }
 
-// readAll returns the rows of all pages of a query, and the attributes of the first page.
-func readAll(ctx context.Context, r Router, q management.Query) (rows []Record, attributes []string, err error) {
+// readAll returns the rows of all pages of a query.
+func readAll(ctx context.Context, r Router, q management.Query) (rows []Record, err error) {
 	for page, err := range q.Run(ctx, r.Node) {
 		if err != nil {
-			return nil, nil, err
-		}
-		if attributes == nil {
-			attributes = page.Attributes
+			return nil, err
 		}
 		rows = append(rows, records(r.ID, page)...)
 	}
-	return rows, attributes, nil
+	return rows, nil
 }
 
 // sectionOf returns a section with a zero pattern, which matches nothing, if the router's pattern is not valid.
@@ -213,10 +201,7 @@ func sectionOf(r *Record) section {
 	return s
 }
 
-func (t *queueTotals) add(router string, report *queueReport) {
-	if report.older {
-		t.older = append(t.older, router)
-	}
+func (t *queueTotals) add(report *queueReport) {
 	for _, id := range report.absent {
 		t.absent[id] = true
 	}
@@ -241,7 +226,7 @@ func (t *queueTotals) add(router string, report *queueReport) {
 			total = new(addressTotal)
 			t.addresses[name] = total
 		}
-		total.addFigures(r, report.older)
+		total.addFigures(r)
 		// A router keeps the counters of a queue for a while after its last use, but reports no settings with them.
 		s, _ := sections.Match(name)
 		if settings, ok := management.Plain(r.get("workQueueSettings")).(map[string]any); ok {
@@ -258,23 +243,18 @@ func (t *queueTotals) add(router string, report *queueReport) {
 }
 
 // addFigures adds the row of one router.
-func (t *addressTotal) addFigures(r *Record, older bool) {
+func (t *addressTotal) addFigures(r *Record) {
 	figure := func(name string) int64 {
 		n, _ := r.number(name)
 		return int64(n)
 	}
 	t.queued += figure("waiting")
-	t.retrying += max(figure("retrying"), figure("paused"))
+	t.retrying += figure("retrying")
 	t.unsettled += figure("unsettled")
 	t.underWay += figure("underWay")
 	t.workers += figure("receivers") + figure("brokerReceivers")
 	t.deadLetters += figure("deadLetters")
 	t.oldestSeconds = max(t.oldestSeconds, figure("oldestJobSeconds"))
-	if older {
-		t.heldAtOlder = t.heldAtOlder || figure("unsettled") > 0
-		t.oldestUnreported = t.oldestUnreported || figure("waiting")+figure("underWay") > 0
-		t.deadLettersUnreported = t.deadLettersUnreported || figure("rejected")+figure("expired") > 0
-	}
 }
 
 // page returns the rows of the queues in use, and an empty row for each other section that configures queues.
@@ -292,21 +272,18 @@ func (t *queueTotals) page(complete bool) *management.Page {
 	return page
 }
 
-// row returns the values of queueAttributes. A value is nil if it does not apply or is not known.
+// row returns the values of queueAttributes. A value is nil if it does not apply.
 func (t *addressTotal) row(name string, complete bool) []any {
 	queued := t.queued
 	if complete { // the other jobs under way are in transit; with a router missing, its workers might have them
 		queued = max(queued, t.underWay-t.unsettled)
 	}
-	var oldest, deadLetters, deadLetterAddress any
-	if queued+t.unsettled > 0 && !t.oldestUnreported && (complete || !t.heldAtOlder) {
+	var oldest, deadLetterAddress any
+	if queued+t.unsettled > 0 {
 		oldest = t.oldestSeconds
-	}
-	if !t.deadLettersUnreported || t.deadLetterAddress == "" {
-		deadLetters = t.deadLetters
 	}
 	if t.deadLetterAddress != "" {
 		deadLetterAddress = t.deadLetterAddress
 	}
-	return []any{name, max(queued-t.retrying, 0), t.unsettled, t.retrying, t.workers, oldest, deadLetters, deadLetterAddress, complete}
+	return []any{name, max(queued-t.retrying, 0), t.unsettled, t.retrying, t.workers, oldest, t.deadLetters, deadLetterAddress, complete}
 }

@@ -12,6 +12,7 @@ import (
 
 	"sluice/cmd/internal/management"
 	"sluice/cmd/internal/table"
+	"sluice/router/control/measure"
 )
 
 // Each name ends with what tells it from its neighbours, and each message with its cause.
@@ -59,12 +60,12 @@ func TestCulpritsFit100Columns(t *testing.T) {
 }
 
 func TestProblemsWorstFirst(t *testing.T) {
-	problem := func(heading string, critical bool, rank any, more ...any) map[string]any {
+	problem := func(heading string, critical bool, rank int32, more ...any) map[string]any {
 		return like(map[string]any{"kind": "stuck-receiver", "heading": heading, "critical": critical, "rank": rank, "since": int64(1_700_000_000),
 			"text": "a cause that is too long for one line of this terminal", "advice": "Close it", "command": "sluice manage close 7 --router a-router-with-a-long-name"}, more...)
 	}
 	a, b := sluice(), sluice()
-	a.Tables["problem"] = rows(problem("Login", false, int32(20)), problem("Backlog", true, int32(3), "cause", "backlog"), problem("Lost", true, int32(1), "cause", "lost"), problem("", false, nil))
+	a.Tables["problem"] = rows(problem("Login", false, int32(20)), problem("Backlog", true, int32(3), "cause", "backlog"), problem("Lost", true, int32(1), "cause", "lost"), problem("Other", false, int32(21)))
 	b.Tables["problem"] = rows(problem("Lost", true, int32(1), "cause", "lost"), problem("Stuck \u202e", true, int32(2), "explains", []any{"backlog"}))
 	golden(t, "problems-order", shownBy(t, Options{View: Problems, Named: true, Width: 40}, a, b))
 }
@@ -74,7 +75,8 @@ func TestProblemsFold(t *testing.T) {
 	add := func(n int, kind, cause, name string, since int64) {
 		for i := range n {
 			subject := fmt.Sprint(name, i)
-			all = append(all, map[string]any{"kind": kind, "subject": subject, "cause": cause + "/" + subject, "heading": "",
+			all = append(all, map[string]any{"kind": kind, "subject": subject, "cause": cause + "/" + subject,
+				"heading": strings.ReplaceAll(kind, "-", " "), "rank": int32(slices.Index(measure.ProblemKinds, measure.ProblemKind(kind))),
 				"critical": kind == "lost-router", "since": 1_700_000_000 + since, "text": "about " + subject})
 		}
 	}

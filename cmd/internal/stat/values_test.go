@@ -27,8 +27,6 @@ func TestValuesDerivedFromAttributes(t *testing.T) {
 		{authentication(recordOf("isAuthenticated", true, "user", "alice", "sasl", "PLAIN")), "alice(PLAIN)"},
 		{changed(recordOf("lastTopoChange", int64(0))), nil},
 		{changed(recordOf("lastTopoChange", time.Now().Add(time.Hour).Unix())), 0.0},
-		{waitingMessages(recordOf("waiting", int64(7))), 7.0},
-		{causeOf(recordOf("kind", "lost-router", "subject", "B")), "lost-router/B"},
 		{causeOf(recordOf("kind", "lost-router", "subject", "B", "cause", "c")), "c"},
 		{causeOf(recordOf("kind", "no-receivers", "text", "t")), ""},
 		{recordOf("explains", []any{"a", int32(1), "b"}).texts("explains"), []string{"a", "b"}},
@@ -87,7 +85,7 @@ func TestTitleOfAWatch(t *testing.T) {
 	}
 }
 
-// An older router does not name the peers of links. A few are read one by one, many with one query, and none of them twice.
+// Qpid Dispatch does not name the peers of links. A few are read one by one, many with one query, and none of them twice.
 func TestPeersOfAnOlderRouter(t *testing.T) {
 	for n, requests := range map[int][]string{2: {"READ", "READ", "READ"}, 20: {"QUERY"}} {
 		var connections []map[string]any

@@ -61,7 +61,7 @@ func betweenRouters(r *Record) bool {
 	return busy == 0 && r.get("waitsFor") == nil && r.get("streamWaitsFor") == nil
 }
 
-// peerContainer is the attribute with the container of a link's peer. For older routers, peers adds it.
+// peerContainer is the attribute with the container of a link's peer. For Qpid Dispatch, peers adds it.
 const peerContainer = "connectionContainer"
 
 // containers are those of connections, by the connection's identity.

@@ -9,7 +9,7 @@ var queues = &View{
 		of(count, "in-progress", "inProgress").meaning("Jobs that workers have received and not yet settled, including prefetched ones."),
 		of(count, "retrying", "retrying").marks(some).meaning("Jobs that have failed, and wait for their next attempt."),
 		of(count, "workers", "workers").meaning("Links that receive from the queue, including standbys."),
-		of(age, "oldest", "oldestSeconds").displays(oldestJob).meaning("Age of the oldest unfinished job."),
+		of(age, "oldest", "oldestSeconds").meaning("Age of the oldest unfinished job."),
 		of(count, "dead-letters", "deadLetters").displays(deadLetters).
 			meaning("Jobs of this queue that have become dead letters so far. Unread ones wait in the row of the dead-letter address."),
 		of(text, "dead-letters-to", "deadLetterAddress").cut(16).rank(1).meaning("The queue's dead-letter address."),
@@ -17,22 +17,10 @@ var queues = &View{
 	},
 }
 
-// unreported stands in a table for a figure that a router of an older release does not report.
-const unreported = "?"
-
-func oldestJob(r *Record) any {
-	if r.get("oldestSeconds") == nil && some(r.sum("waiting", "inProgress", "retrying")) {
-		return unreported
-	}
-	return words(r.get("oldestSeconds"))
-}
-
+// deadLetters leaves the cell empty for a queue that has neither dead letters nor an address for them.
 func deadLetters(r *Record) any {
 	n := words(r.get("deadLetters"))
-	switch {
-	case n == nil:
-		return unreported
-	case !some(n) && r.text("deadLetterAddress") == "":
+	if !some(n) && r.text("deadLetterAddress") == "" {
 		return nil
 	}
 	return n

@@ -89,24 +89,20 @@ const (
 // for longest, and says how many others there are.
 func together(ctx context.Context, c management.Caller, p *management.Page, kept any) any {
 	kept = peers(ctx, c, p, kept)
-	at := make([]int, 0, 5)
-	for _, name := range []string{"linkType", "connectionId", "linkDir", waitsForAddress, "waitsFor", "waitsSeconds"} {
+	at := make([]int, 0, 7)
+	for _, name := range []string{"linkType", "connectionId", "linkDir", waitsForAddress, "waitsFor", "waitsSeconds", "streamWaitsFor"} {
 		at = append(at, p.Column(name))
 	}
-	if slices.Contains(at, -1) {
+	if slices.Contains(at, -1) { // Qpid Dispatch does not say what links wait for
 		return kept
 	}
 	type same struct{ conn, dir, address, waits, stream any }
-	stream := p.Column("streamWaitsFor") // older routers lack it
 	first := make(map[same]int)
 	rows := p.Rows[:0:0]
 	p.Attributes = append(slices.Clone(p.Attributes), alike)
 	for _, row := range p.Rows {
 		row = append(row, nil)
-		s := same{words(row[at[1]]), words(row[at[2]]), words(row[at[3]]), words(row[at[4]]), nil}
-		if stream >= 0 {
-			s.stream = words(row[stream])
-		}
+		s := same{words(row[at[1]]), words(row[at[2]]), words(row[at[3]]), words(row[at[4]]), words(row[at[6]])}
 		i, seen := first[s]
 		if row[at[0]] != "inter-router" || s.waits == nil || !seen {
 			first[s] = len(rows)

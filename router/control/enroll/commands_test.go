@@ -111,7 +111,7 @@ func TestCommandsReportUnevenSites(t *testing.T) {
 				{Site: "legacy", Err: overlay.ErrTooOld}, {Site: "silent", Err: overlay.ErrNoAnswer}, {Site: "gone", Err: errors.New("broken")},
 			}
 		})
-		wantSame(t, must(d.Exclude(t.Context(), "gone", false)), Revocation{Announced: true, Unconfirmed: []string{"behind", "silent"}, Legacy: []string{"legacy"}})
+		wantSame(t, must(d.Exclude(t.Context(), "gone", false)), Revocation{Announced: true, Unconfirmed: []string{"behind", "legacy", "silent"}})
 		wantSame(t, must(d.Await(t.Context(), 1)), []SiteAnswer{
 			{Site: "current", Reach: Answered}, {Site: "behind", Reach: Answered}, {Site: "legacy", Reach: TooOld}, {Site: "silent", Reach: Offline},
 			{Site: "gone", Reach: Failed, DocumentStatus: DocumentStatus{Failure: "broken"}},
@@ -126,8 +126,7 @@ func TestCommandsReportUnevenSites(t *testing.T) {
 		wantSame(t, string(exported), string(bundle))
 		wantSame(t, []int{len(d.readBlocks(CAFile)), len(d.readBlocks(CRLFile))}, []int{2, 2})
 		_, err = d.FinishRotation(t.Context(), false)
-		wantError(t, "finish", err, "a way to the CA's router: behind, silent; "+
-			"these sites run an older sluice, and would be cut off until they are upgraded: legacy; wait for them")
+		wantError(t, "finish", err, "a way to the CA's router: behind, legacy, silent; wait for them")
 		wantSame(t, must(d.FinishRotation(t.Context(), true)), want)
 		if sites := must(d.Sites()); !slices.Contains(sites, Site{Name: "gone", Role: Interior, State: revoked, Address: addr("gone:1")}) {
 			t.Errorf("the void invitation has not left its name revoked: %v", sites)

@@ -181,7 +181,6 @@ func TestLagsBehind(t *testing.T) {
 	}{
 		{"offline without a reserve", during, romeRecord(joined, serialA), survey{}, true},
 		{"offline with a reserve", during, withReserve, survey{}, false},
-		{"legacy site", during, withReserve, survey{legacy: []string{"rome"}}, true},
 		{"site has not stored the reserve", during, withReserve, answered(false), true},
 		{"registry has lost the reserve", during, romeRecord(joined, serialA), answered(true), false},
 		{"revoked", during, romeRecord(revoked, serialA), answered(false), false},

@@ -12,7 +12,6 @@ type Revocation struct {
 	Invitation  bool     // only an invitation was cancelled: the site had not joined
 	Announced   bool     // this site's router runs
 	Unconfirmed []string // sites that have not confirmed the new CRL
-	Legacy      []string // sites with an older sluice, which cannot confirm, and whose connectors to it do not stop
 }
 
 // Revoke excludes a site or client, or cancels its invitation.
@@ -77,15 +76,12 @@ func (d Dir) Exclude(ctx context.Context, name string, force bool) (result Revoc
 		s = d.survey(ctx, surveyRequest{})
 	}
 	result = Revocation{Invitation: was.State == invited, Announced: s.err == nil, Unconfirmed: s.unconfirmed()}
-	if was.Address.Host != "" {
-		result.Legacy = s.legacy
-	}
 	for site, answer := range s.answers {
 		if answer.Holder != s.list.holder {
 			return result, fmt.Errorf("site %q says that the CA is now at site %q; run this command there", site, answer.Holder)
 		}
 	}
-	if was.State != invited && was.Recovered && was.serial() == "" && (s.err != nil || len(s.legacy)+len(result.Unconfirmed) > 0) {
+	if was.State != invited && was.Recovered && was.serial() == "" && (s.err != nil || len(result.Unconfirmed) > 0) {
 		return result, fmt.Errorf("only the name %q is revoked, because the restored CA has not seen that site's certificate; "+
 			"sites with an older sluice still admit it, so upgrade them, and run this command again while all sites are online", name)
 	}

@@ -82,7 +82,7 @@ func (a *authority) pending(s survey) (p Rotation) {
 // lagsBehind reports whether a site or client lacks a certificate from the new key. It prefers the site's answer in the
 // survey to the registry: the site may have failed to store its certificate, and a restored registry may have lost it.
 func (a *authority) lagsBehind(r *record, s survey) bool {
-	if answer, ok := s.answers[r.Name]; a.next != nil && r.State == joined && (ok || slices.Contains(s.legacy, r.Name)) {
+	if answer, ok := s.answers[r.Name]; a.next != nil && r.State == joined && ok {
 		return !answer.HasNext
 	}
 	return a.hasOldCertificate(r)
@@ -105,7 +105,7 @@ func (d Dir) FinishRotation(ctx context.Context, force bool) (left Rotation, err
 			left.Invitations = nil
 			return a.afterRotation()
 		case !force && len(left.Sites)+len(left.Clients) > 0:
-			return left.refusal(s)
+			return left.refusal()
 		}
 		return a.finishRotation()
 	})
@@ -120,14 +120,10 @@ func (d Dir) FinishRotation(ctx context.Context, force bool) (left Rotation, err
 	return left, err
 }
 
-func (p Rotation) refusal(s survey) error {
+func (p Rotation) refusal() error {
 	var reasons []string
-	legacy := slices.DeleteFunc(slices.Clone(p.Sites), func(name string) bool { return !slices.Contains(s.legacy, name) })
-	if offline := slices.DeleteFunc(slices.Clone(p.Sites), func(name string) bool { return slices.Contains(legacy, name) }); len(offline) > 0 {
-		reasons = append(reasons, "these sites have not stored one, which needs a writable directory and a way to the CA's router: "+Names(offline))
-	}
-	if len(legacy) > 0 {
-		reasons = append(reasons, "these sites run an older sluice, and would be cut off until they are upgraded: "+Names(legacy))
+	if len(p.Sites) > 0 {
+		reasons = append(reasons, "these sites have not stored one, which needs a writable directory and a way to the CA's router: "+Names(p.Sites))
 	}
 	if p.Clients != nil {
 		reasons = append(reasons, "these clients must run \"sluice mesh renew\": "+Names(p.Clients))

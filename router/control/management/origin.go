@@ -17,13 +17,13 @@ import (
 )
 
 // The log names the user who has made a change. Nothing in a request proves that user: the client chooses user-id and
-// reply-to, and older routers relay both. So, as for an attestation (site_access.go), the client's router records the request,
+// reply-to, and Qpid Dispatch relays both. So, as for an attestation (site_access.go), the client's router records the request,
 // and the target asks the router that the reply-to leads to. That router answers only for a request that one of its own
 // clients has sent, so a false reply-to can hide a name, but cannot forge one. The change itself does not wait for the answer.
 
 const (
 	// The question is an originOperation with wire.PropOriginOf, whose value is the digest of the request. The answer is
-	// [user, peer]. Older routers and Qpid Dispatch ignore the property and answer with a map, without logging an error.
+	// [user, peer]. Qpid Dispatch ignores the property and answers with a map, without logging an error.
 	originOperation = "GET-ANNOTATIONS"
 
 	maxOriginLookups = 1000

@@ -25,7 +25,7 @@ import (
 //   - a client that is connected to it, or
 //   - a user who has logged in at another site.
 //
-// Nothing in a message proves its origin, and older routers relay everything. The client's router
+// Nothing in a message proves its origin, and Qpid Dispatch relays everything. The client's router
 // therefore records the request, and the target asks that router to attest it with the site's key.
 
 // accessTypes are the entity types that decide who can connect to a router, and where it connects.
@@ -38,7 +38,7 @@ const (
 	attestTimeout   = 5 * time.Second
 	maxAttestation  = 16 << 10 // bytes
 
-	// A record outlives its request if that is never delivered, or goes to an older router.
+	// A record outlives its request if that is never delivered, or goes to Qpid Dispatch.
 	maxRecords     = 4096
 	recordLifetime = time.Minute
 

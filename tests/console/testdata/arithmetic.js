@@ -1,5 +1,5 @@
 // Runs in the console's page, with made-up counters and times.
-Promise.all(["history", "legacy"].map((name) => import(`/console/${name}.js`))).then(([{ Deltas, History }, { deriveTraffic }]) => {
+Promise.all(["history", "dispatch"].map((name) => import(`/console/${name}.js`))).then(([{ Deltas, History }, { deriveTraffic }]) => {
   let deltas = new Deltas();
   const increases = [100, 110, 3, 120, 1, 2, 7].map((count) => { // a dip, then a restart
     deltas.next();
@@ -12,7 +12,7 @@ Promise.all(["history", "legacy"].map((name) => import(`/console/${name}.js`))).
     history.add("mesh", "sent", count);
   }
 
-  // An older interior router with a client, an edge router, a broker and a neighbour.
+  // An interior router of Qpid Dispatch with a client, an edge router, a broker and a neighbour.
   const connections = ["normal", "edge", "route-container", "inter-router"].map((role) => ({ identity: role, role }));
   const links = [
     ["normal", "in", "M0q", 40], ["normal", "in", null, 7], ["normal", "out", "M1q", 20], ["normal", "in", "M0$management", 9],

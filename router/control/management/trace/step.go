@@ -47,7 +47,7 @@ type Arrival struct {
 	Uplink *Uplink `json:"uplink,omitempty"` // the result of ViaLookup
 	// Then is the edge router's own arrival, for ViaLookup.
 	Then *Arrival `json:"then,omitempty"`
-	// Behind are routers with receivers that can be asked instead, if Router is too old.
+	// Behind are routers with receivers that can be asked instead, if Router runs Qpid Dispatch.
 	Behind []string `json:"behind,omitempty"`
 }
 

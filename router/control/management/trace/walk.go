@@ -200,7 +200,7 @@ func (w *walk) fail(s *Step, a Answer) {
 	w.Failed[at.Router] = Answer{Failure: a.Failure, Status: a.Status}
 	reason := "could not be asked (" + a.Failure + ")"
 	if old {
-		reason = "does not support trace (an older sluice, or Qpid Dispatch)"
+		reason = "does not support trace (Qpid Dispatch)"
 	}
 	w.Notes = appendNote(w.Notes, "router "+Clip(at.Router)+" "+reason)
 	s.Next = nil

@@ -6,6 +6,6 @@
 //	                │                        │
 //	                │                        ├─► markdown.js                the guide, which the router serves below guide/
 //	                │                        └─► dom.js, words.js           elements, and numbers in words
-//	                ├─► traffic.js ─► legacy.js, history.js                 counts and rates, for chart.js
+//	                ├─► traffic.js ─► dispatch.js, history.js               counts and rates, for chart.js
 //	                └─► management.js ─► amqp.js ─► WebSocket               requests, and an AMQP client
 package console

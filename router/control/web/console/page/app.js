@@ -66,7 +66,7 @@ const page = {
   close(seen) {
     const client = fullName(seen);
     return page.act(`Close the connection of ${client}? Messages that it has received but not accepted go back to their senders, or to other receivers if the address has redeliver: yes.`, "Close it", async () => {
-      // Qpid Dispatch and older releases use the same numbers again after a restart.
+      // Qpid Dispatch and sluice 0.8 use the same numbers again after a restart.
       const now = await findConnection(seen.router, seen.identity);
       if (!now || now.host !== seen.host || now.container !== seen.container) return CLOSED;
       await page.management.change(seen.router, "UPDATE", "connection", seen.identity, { adminStatus: "deleted" });

@@ -72,5 +72,5 @@ export function balanceCard({ balances, history, withoutBalance }, subject, more
     h("dl", {}, Object.entries(PARTS).map(([name, { label, meaning }]) => h("div", { class: counts[name] ? name : "quiet", title: meaning },
       h("dt", {}, label), h("dd", {}, number(counts[name]), rates[name] > 0 && [" ", h("small", {}, rate(rates[name]))])))),
     more,
-    withoutBalance.length > 0 && h("p", { class: "quiet" }, `Older routers do not count outcomes, so messages sent at ${withoutBalance.join(", ")} are missing.`));
+    withoutBalance.length > 0 && h("p", { class: "quiet" }, `Qpid Dispatch does not count outcomes, so messages sent at ${withoutBalance.join(", ")} are missing.`));
 }

@@ -19,7 +19,7 @@ export function peerKind(c) {
 export const betweenRouters = (c) => c.role === "inter-router" || c.role === "edge";
 
 /**
- * Older routers report "anonymous" for an outgoing connection that used a certificate.
+ * Qpid Dispatch may report no user for an outgoing connection that used a certificate.
  * @param {Entity} c
  * @returns {string}
  */

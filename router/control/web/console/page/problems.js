@@ -1,14 +1,6 @@
 // What is wrong at any router of the mesh, worst first.
 
 const NAMES = ["identity", "kind", "critical", "rank", "cause", "explains", "affectedType", "affected", "subject", "peers", "since", "heading", "text", "advice", "command", "address", "connectionId", "waiting"];
-/** Older routers give no rank. Of their problems, those that hold up no message come last. */
-const UNRANKED = 1000, HARMLESS = ["refused-login", "crash", "certificate"];
-
-const rank = (p) => p.rank ?? UNRANKED + HARMLESS.includes(p.kind);
-const cause = (p) => p.cause ?? (p.kind === "lost-router" ? `lost-router/${p.subject}` : null);
-
-/** Older routers give no address. The subject of these kinds is one. */
-const ABOUT_ADDRESS = ["stuck-receiver", "no-receivers", "full-address", "slow-subscriber"];
 
 /**
  * Makes a suggested command safe to paste on Windows. A Unix router puts names that peers have chosen in single quotes, which
@@ -18,13 +10,12 @@ const ABOUT_ADDRESS = ["stuck-receiver", "no-receivers", "full-address", "slow-s
 const localCommand = (command) => (globalThis.navigator?.userAgent.includes("Windows") ? command?.replace(/\$?(?:'[^']*'|\\')+|%/g, "?") : command);
 
 /**
- * Adds the router, the address and the connection that a problem concerns.
+ * Adds the router and the connection that a problem concerns.
  * @param {import("./types.js").Entity} p
  * @param {import("./types.js").Router} router
  */
 function locate(p, router) {
-  const id = p.connectionId ?? (p.affectedType?.endsWith(".connection") ? p.affected : null);
-  return { ...p, router, command: localCommand(p.command), address: p.address ?? (ABOUT_ADDRESS.includes(p.kind) ? p.subject : null), connection: id == null ? null : `${router.id}/${id}` };
+  return { ...p, router, command: localCommand(p.command), connection: p.connectionId == null ? null : `${router.id}/${p.connectionId}` };
 }
 
 /** Sets page.reports to what all routers report, and page.problems to one report for each cause. */
@@ -37,13 +28,13 @@ export async function findProblems(page) {
   // One cause is one problem: the first of its reports, unless it is only an effect of another. Each router that holds
   // messages is listed all the same. "sluice stat" has the same rules (causes.go).
   const explained = new Set(list.flatMap((p) => (p.explains ?? []).filter((effect) => effect !== p.cause))), listed = new Set();
-  page.reports = list.sort((a, b) => b.critical - a.critical || rank(a) - rank(b) || (b.waiting ?? 0) - (a.waiting ?? 0) || a.since - b.since);
+  page.reports = list.sort((a, b) => b.critical - a.critical || a.rank - b.rank || (b.waiting ?? 0) - (a.waiting ?? 0) || a.since - b.since);
   const distinct = list.filter((p) => {
     if (p.kind === "silent-router") return !lost.has(p.router.id);
-    return cause(p) == null || ((!listed.has(cause(p)) || p.waiting > 0) && listed.add(cause(p)));
+    return p.cause == null || ((!listed.has(p.cause) || p.waiting > 0) && listed.add(p.cause));
   });
-  const effects = distinct.filter((p) => explained.has(cause(p)) && p.kind === "no-receivers");
-  page.problems = [...distinct.filter((p) => !explained.has(cause(p))), ...effects];
+  const effects = distinct.filter((p) => explained.has(p.cause) && p.kind === "no-receivers");
+  page.problems = [...distinct.filter((p) => !explained.has(p.cause)), ...effects];
 }
 
 /** The most problems of one kind or cause that get an entry each. "sluice stat" has the same rules (fold.go). */
@@ -63,13 +54,13 @@ export const countOf = (p) => Number(/^(\d+) more of kind /.exec(p.heading)?.[1]
  * @param {import("./types.js").Entity[]} reports
  * @returns {Set<string>}
  */
-export const reportersOf = (p, reports) => new Set([p, ...(cause(p) == null ? [] : reports.filter((q) => cause(q) === cause(p)))].map((q) => q.router.id));
+export const reportersOf = (p, reports) => new Set([p, ...(p.cause == null ? [] : reports.filter((q) => q.cause === p.cause))].map((q) => q.router.id));
 
 /**
  * Equal for problems that differ only in the router or the client.
  * @param {import("./types.js").Entity} p
  */
-const groupOf = (p) => cause(p) ?? `${p.kind} ${p.address ?? p.subject ?? p.heading}`;
+const groupOf = (p) => p.cause ?? `${p.kind} ${p.address ?? p.subject ?? p.heading}`;
 
 /**
  * Reports whether a problem follows from another one at the same address.

@@ -12,7 +12,7 @@ const MAX_WORDS = 6;
 /** @typedef {{attributes: string[], in?: string[], contains?: string[], topic?: string}} Condition */
 
 /**
- * Older routers and Qpid Dispatch ignore a selection, so callers must filter the rows again.
+ * Qpid Dispatch ignores a selection, so callers must filter the rows again.
  * @typedef {object} Selection
  * @property {Condition[]} [where]
  * @property {Condition[]} [search] Applies only to long lists. The page searches short ones itself, in all columns.

@@ -2,7 +2,7 @@
 
 import { BALANCE, OUTCOMES, lastFailure } from "./balance.js";
 import { Deltas, History, MAX_INTERVAL } from "./history.js";
-import { ADDRESS, LINK, deriveTraffic } from "./legacy.js";
+import { ADDRESS, LINK, deriveTraffic } from "./dispatch.js";
 import { peerKind } from "./peers.js";
 import { MAX_ROWS, oneOf } from "./selection.js";
 import { wildcardIndex } from "./wildcards.js";
@@ -167,7 +167,7 @@ export class Traffic {
       this.addresses.set(row.address, sum);
       for (const name of SUMMED) sum[name] += row[name] ?? 0;
       for (const name of FLAGS) sum[name] ||= row[name];
-      // A job is retried by the settings of its sender's router. Routers before 0.7 report neither those nor their paused jobs.
+      // A job is retried by the settings of its sender's router. Qpid Dispatch reports neither those nor paused jobs.
       if (row.workQueueSettings && (row.waiting || row.senders || !sum.workQueue)) sum.workQueue = row.workQueueSettings;
       sum.pausedUnknown ||= row.waiting > 0 && row.paused == null;
       // Each router has its own last failure. One whose count has just risen has the newest.

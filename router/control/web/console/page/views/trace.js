@@ -45,7 +45,7 @@ async function trace({ management, routers }) {
   const first = routers.find((r) => r.id === fields.router) ?? routers[0];
   const message = encodeMessage({ properties: { subject: fields.subject || null }, application: parseProperties(fields.properties), body: "" });
   let round = await ask(first, { address: fields.address, message: binary(message), user: fields.user, vhost: location.hostname }).catch((err) => {
-    throw err.status === 501 ? new Error(`Router ${first.id} does not support trace. Upgrade it, or start at another router.`) : err;
+    throw err.status === 501 ? new Error(`Router ${first.id} does not support trace. Start at a sluice router.`) : err; // Qpid Dispatch
   });
   while (!round.result) {
     const answers = await Promise.all(round.questions.map((/** @type {Entity} */ q) => ask({ id: q.router, edge: q.edge }, { question: q.question })

@@ -1,4 +1,4 @@
-// Derives traffic rows for routers without that entity: Qpid Dispatch and older sluice.
+// Derives traffic rows for Qpid Dispatch, which lacks that entity.
 
 import { betweenRouters } from "./peers.js";
 import { addressOf } from "./words.js";

@@ -45,7 +45,7 @@ func TestTopicsRulesAndPermissions(t *testing.T) {
 	atBothWidths(t, b, "worst-problem", "document.querySelector('.problems .command').getBoundingClientRect().bottom < innerHeight")
 
 	browser.Evaluate[string](b, `location.hash = "#/addresses/sensors%2Fhall"`)
-	b.WaitFor("Matching subscriptions", "Receivers (2)", "sensors/*\twildcard\tdash\\u202eboard", "sensors/#\tshared\tarchive", "Other receivers still get theirs")
+	b.WaitFor("Matching subscriptions", "Receivers (2)", "sensors/*\twildcard\tdash\\u202eboard", "sensors/#\tshared\tarchive", "It does not become a receiver")
 	if text := b.Text(); strings.Contains(text, "roof") || strings.Contains(text, "\u202e") {
 		t.Errorf("a subscription that does not match, or a bidirectional control, in\n%s", text)
 	}

@@ -49,6 +49,8 @@ type Agent struct {
 	NamesUnknown bool
 	// Fail, if it is there, is asked first.
 	Fail func(*management.Request) error
+	// Operations holds the functions that answer further operations, by upper-case name.
+	Operations map[string]func(*management.Request) any
 
 	asked []management.Request
 }
@@ -143,6 +145,9 @@ func (a *Agent) answer(r *management.Request) (any, error) {
 		return lines, nil
 	case "GET-JSON-SCHEMA":
 		return "{}", nil
+	}
+	if answer := a.Operations[strings.ToUpper(r.Operation)]; answer != nil {
+		return answer(r), nil
 	}
 	return nil, refuse(501, "Operation '%s' not implemented for 'management'", r.Operation)
 }

@@ -181,3 +181,28 @@ func TestRouterProtocol_Open(t *testing.T) {
 		}))
 	}
 }
+
+// Qpid Dispatch lists the keys of a peer's properties, and only some kinds of value. The list has to be a map all the same.
+func TestRouterProtocol_DispatchCanListProperties(t *testing.T) {
+	for _, way := range routerConnections {
+		t.Run(way.name, bubbles(func(t *testing.T) {
+			_, open := way.meet(t, releasedRouter{0, "1.19.0", way.hasEdge})
+			d := encoding.NewDecoder(open.Properties)
+			properties, err := d.Any()
+			if err != nil {
+				t.Fatal(err)
+			}
+			var listed []any
+			for _, e := range properties.(encoding.Map) {
+				listed = append(listed, e.Key)
+				switch e.Value.(type) {
+				case string, int32:
+					listed = append(listed, e.Value)
+				}
+			}
+			if len(listed)%2 != 0 {
+				t.Errorf("Qpid Dispatch would list a map with an odd number of elements: %v", listed)
+			}
+		}))
+	}
+}

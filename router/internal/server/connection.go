@@ -275,14 +275,20 @@ func (s *Server) openProperties(c *connection) []byte {
 	for _, k := range slices.Sorted(maps.Keys(c.extra)) {
 		m = append(m, encoding.MapEntry{Key: amqp.Symbol(k), Value: config.AMQPValue(c.extra[k])})
 	}
-	b, err := encoding.AppendAny(nil, m)
+	encode := func(m encoding.Map) ([]byte, error) {
+		if c.Role.BetweenRouters() {
+			m = qd.PadProperties(m)
+		}
+		return encoding.AppendAny(nil, m)
+	}
+	b, err := encode(m)
 	if err != nil {
 		of := fmt.Sprintf("listener %q", c.listener)
 		if c.Connector != nil {
 			of = fmt.Sprintf("connector %q", c.Connector.Name)
 		}
 		s.log.Error().Msgf("the router does not send the openProperties of %s: %s", of, amqp.Text(err))
-		b, _ = encoding.AppendAny(nil, m[:own])
+		b, _ = encode(m[:own])
 	}
 	return b
 }

@@ -159,6 +159,35 @@ func TestDiffAgainstDispatch(t *testing.T) {
 	}
 }
 
+// Only a router with the attribute distributionOmitted says whether its section names the distribution balanced.
+func TestDiffOfAnOmittedDistribution(t *testing.T) {
+	for _, c := range []struct {
+		name, section string
+		running       []any // distribution, and distributionOmitted if the router has it
+		changes       int
+	}{
+		{"not reported, omitted in the file", "{prefix: a}", []any{"balanced"}, 0},
+		{"not reported, named in the file", "{prefix: a, distribution: balanced}", []any{"balanced"}, 0},
+		{"not reported, another distribution", "{prefix: a}", []any{"closest"}, 1},
+		{"named at the router", "{prefix: a}", []any{"balanced", false}, 1},
+		{"omitted at the router", "{prefix: a, distribution: balanced}", []any{"balanced", true}, 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			row := append([]any{"2", "a"}, c.running...)
+			agents := dispatchRouter(t, map[string]*agenttest.Table{
+				"router":                {Attributes: []string{"identity", "id"}, Rows: [][]any{{"1", "R"}}},
+				"router.config.address": {Attributes: []string{"identity", "prefix", "distribution", "distributionOmitted"}[:len(row)], Rows: [][]any{row}},
+			})
+			file, _ := load(t, "router: {id: R}\naddress: "+c.section)
+			running, _, _, err := runningConfig(t.Context(), agents, file)
+			must(t, err)
+			if changes := config.Changes(running, file); len(changes) != c.changes {
+				t.Errorf("changes %v, want %d", changes, c.changes)
+			}
+		})
+	}
+}
+
 func TestDiffAgainstAConfigurationOfANewerRouter(t *testing.T) {
 	agents := dispatchRouter(t, map[string]*agenttest.Table{"router": {Attributes: []string{"identity", "mode"}, Rows: [][]any{{"1", "orbital"}}}})
 	file, _ := load(t, "router: {id: R}")

@@ -22,6 +22,7 @@ func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (
 		return nil, nil, nil, command.NotAnswered(ctx, err)
 	}
 	var sections []config.Section
+	reportsOmissions := false
 	for _, section := range schema.FileNames() {
 		entity := schema.ByFileName(section)
 		q := management.Query{Type: entity.FullName()}
@@ -32,6 +33,7 @@ func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (
 			if err != nil {
 				return nil, nil, nil, command.NotAnswered(ctx, err)
 			}
+			reportsOmissions = reportsOmissions || page.Column("distributionOmitted") >= 0
 			for _, row := range page.Rows {
 				if at := page.Column("managed"); section == "router" && at >= 0 {
 					list, _ := row[at].([]any)
@@ -54,7 +56,18 @@ func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (
 	if running == nil {
 		return nil, nil, nil, fmt.Errorf("the running router has a configuration that this version of sluice cannot read: %w", problems)
 	}
+	if !reportsOmissions {
+		adoptOmissions(running, cfg)
+	}
 	return running, managed, digests, nil
+}
+
+// adoptOmissions makes the balanced addresses of running omit their distribution where cfg does. Qpid Dispatch and sluice 0.8
+// report balanced in either case, and treat both alike.
+func adoptOmissions(running, cfg *config.Config) {
+	inCommon(running.Addresses, cfg.Addresses, func(a *config.Address) string { return a.Match.String() }, func(old, now *config.Address) {
+		old.DistributionOmitted = old.Distribution == config.Balanced && now.DistributionOmitted
+	})
 }
 
 // implicit has the values that management shows for some attributes that are not set. Setting such a value explicitly would

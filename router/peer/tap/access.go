@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/rand"
 	"net/netip"
-	"slices"
 	"strings"
 
 	"sluice/amqp"
@@ -57,9 +56,7 @@ func (p *Peer) describe() Caller {
 	return c
 }
 
-func isSluice(c *transport.Conn) bool {
-	return slices.Contains(c.Remote().OfferedCapabilities, wire.CapSure)
-}
+func isSluice(c *transport.Conn) bool { return wire.IsSluice(c.Remote()) }
 
 // checkOrigin refuses an attach that a router may have relayed for a client, which would then act with that router's
 // authority. A dynamic source is link-routed by its node properties, whatever its address. Routers of other products may

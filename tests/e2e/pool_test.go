@@ -200,6 +200,6 @@ func TestPerClient_Identity(t *testing.T) {
 			path[0].Connect("client").Attach(a)
 		}
 		b.want(t, "clients cannot choose their identity", 0, 1, 1)
-		wantRoutedRefusal(path[1].DialEdge().Connect("older"), 0, "orders", "connectionPerClient", "upgrade")
+		wantRoutedRefusal(path[1].DialEdge().Connect("older"), 0, "orders", "connectionPerClient", "replace any Qpid Dispatch router")
 	})
 }

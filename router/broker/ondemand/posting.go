@@ -210,7 +210,7 @@ func (f *forwarder) hold(d *links.Delivery, p *posting) {
 		outcome = f.of.Hold(f.link, p.state, d.Content.Prefix(nil, int(d.Size())))
 	default:
 		outcome = messaging.Rejected(amqp.Errorf(amqp.CondNotImplemented, "the message is too large to wait while the router looks up "+
-			"whether its address is a link route; try again, or upgrade the interior router"))
+			"whether its address is a link route; try again, or replace the interior router if it is Qpid Dispatch"))
 	}
 	f.link.Drop(d, outcome)
 }

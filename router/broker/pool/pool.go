@@ -113,7 +113,7 @@ func (p *Pool) dedicatedLocked(q *Request) (*member, *amqp.Error) {
 	id := q.Client.ID
 	if id == "" {
 		return nil, amqp.Errorf(amqp.CondNotImplemented,
-			"%s has connectionPerClient, but a router on the path does not support that; upgrade all routers between client and broker", p.nameLocked())
+			"%s has connectionPerClient, but a router on the path does not support that; replace any Qpid Dispatch router between client and broker", p.nameLocked())
 	}
 	if m := p.dedicated[id]; m != nil {
 		return m, nil

@@ -84,7 +84,7 @@ func (l *endedLink) Bind(e *transport.Endpoint) { l.bound = e }
 func (l *endedLink) Gone(bool)                  { l.gone = true }
 
 func TestWaypointLinkNeedsTheBrokersRouterToConfirm(t *testing.T) {
-	const older = `amqp:not-implemented: a router on the path to the broker cannot use the waypoint "q" in a transaction; upgrade it, or use a linkRoute`
+	const older = `amqp:not-implemented: a router on the path to the broker cannot use the waypoint "q" in a transaction; replace it with sluice, or use a linkRoute`
 	for name, c := range map[string]struct {
 		offered []amqp.Symbol
 		refusal *amqp.Error

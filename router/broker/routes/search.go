@@ -153,7 +153,7 @@ func (s *search) answered(l transport.Link, reply *frames.Attach, err *amqp.Erro
 		// Qpid Dispatch cannot search, and gives this answer to every link without a source, so waiting would not help.
 		// The condition is replaced because retry.answered would take "no route" for an outage, and try again.
 		s.refusal = cmp.Or(s.refusal, amqp.Errorf(amqp.CondPreconditionFailed,
-			"a router could not ask its broker for the durable subscription; check that it is connected, and upgrade all routers between client and broker"))
+			"a router could not ask its broker for the durable subscription; check that it is connected, and replace any Qpid Dispatch router between client and broker"))
 	default:
 		s.refusal = cmp.Or(s.refusal, err)
 	}

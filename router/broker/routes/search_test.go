@@ -41,7 +41,7 @@ func TestSearchCombinesTheAnswersOfBrokers(t *testing.T) {
 		"denied":              {nil, denied, "amqp:unauthorized-access: denied"},
 		"denied, and missing": {[]*amqp.Error{missing}, denied, notFound},
 		"an older router": {[]*amqp.Error{qd.NoRoute("none")}, nil, "amqp:precondition-failed: a router could not ask its broker for the durable subscription; " +
-			"check that it is connected, and upgrade all routers between client and broker"},
+			"check that it is connected, and replace any Qpid Dispatch router between client and broker"},
 	} {
 		var log answerLog
 		s := &search{client: &Client{Router: true}, attach: Attach{Attach: &frames.Attach{Name: "news@client"}, Answer: log.answer}, denied: c.denied}

@@ -236,5 +236,5 @@ func explainNoRoute(refusal *amqp.Error, text string) *amqp.Error {
 }
 
 func errDispatchOnPath(text string) *amqp.Error {
-	return amqp.Errorf(amqp.CondNotImplemented, "a router on the path to the broker cannot use the waypoint %.256q in a transaction; upgrade it, or use a linkRoute", text)
+	return amqp.Errorf(amqp.CondNotImplemented, "a router on the path to the broker cannot use the waypoint %.256q in a transaction; replace it with sluice, or use a linkRoute", text)
 }

@@ -43,7 +43,7 @@ const (
 var mailboxFile = regexp.MustCompile(`^(\.?[A-Z2-7]{26})(\.request|\.reply)(\.\d+)?$`)
 
 // ErrNotRunning says that no router serves the directory.
-var ErrNotRunning = errors.New("this site's router is not running, or runs an older version of sluice")
+var ErrNotRunning = errors.New("this site's router is not running")
 
 // A commandRequest is the content of a request file.
 type commandRequest struct {

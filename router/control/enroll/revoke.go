@@ -83,7 +83,7 @@ func (d Dir) Exclude(ctx context.Context, name string, force bool) (result Revoc
 	}
 	if was.State != invited && was.Recovered && was.serial() == "" && (s.err != nil || len(result.Unconfirmed) > 0) {
 		return result, fmt.Errorf("only the name %q is revoked, because the restored CA has not seen that site's certificate; "+
-			"sites with an older sluice still admit it, so upgrade them, and run this command again while all sites are online", name)
+			"run this command again while all sites are online", name)
 	}
 	return result, nil
 }
@@ -118,7 +118,7 @@ func (s survey) checkRetirement(name string) error {
 	}
 	if cutOff != nil {
 		return fmt.Errorf("without %q, these sites would be cut off: %s; let each reach the address of another interior site "+
-			"(\"sluice mesh update NAME --address\" corrects one), upgrade those with an older sluice, or use --force", name, Names(cutOff))
+			"(\"sluice mesh update NAME --address\" corrects one), or use --force", name, Names(cutOff))
 	}
 	return nil
 }

@@ -230,7 +230,7 @@ func (g *siteGuard) verify(ctx context.Context, replyTo string, bare []byte) err
 	}
 	certificate, signature := binaryPair(answer.Body)
 	if certificate == nil {
-		return errors.New("the client has not logged in, or its router is too old to confirm that")
+		return errors.New("the client has not logged in, or its router cannot confirm that")
 	}
 	return g.keys.VerifySite(statement(nonce, bare), certificate, signature)
 }

@@ -114,3 +114,23 @@ func FuzzDecoder(f *testing.F) {
 		}
 	})
 }
+
+// RFC 6455 §7.4 defines the close codes. An error names the end that has sent the frame.
+func TestDecoder_CloseCodes(t *testing.T) {
+	const closed, reserved = "closed the WebSocket with code", "sent an invalid WebSocket frame"
+	for want, codes := range map[string][]uint16{
+		closed:   {1002, 1003, 1007, 1014, 3000, 4999},
+		reserved: {0, 999, 1004, 1005, 1006, 1015, 2999, 5000},
+	} {
+		for _, code := range codes {
+			for client, peer := range map[bool]string{true: "the server ", false: "the client "} {
+				d := decoder{client: client}
+				d.handleClose([]byte{byte(code >> 8), byte(code)})
+				d.fail("a later fault must not replace the first")
+				if got := d.end.err.Error(); !strings.Contains(got, peer+want) || strings.Contains(got, "later") {
+					t.Errorf("code %d: got %q, want %q", code, got, peer+want)
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,23 @@
+package forward
+
+import (
+	"slices"
+	"testing"
+
+	"sluice/links"
+)
+
+// A recalled message that is back ends its own claim only, and not its claim on a worker.
+func TestStreams_EndRecall(t *testing.T) {
+	first, second, worker := new(links.Delivery), new(links.Delivery), new(Destination)
+	onWorker, other := &workerWait{d: first, worker: worker, until: 30}, &workerWait{d: second, until: 20}
+	x := &streams{claims: []*workerWait{onWorker, {d: first, until: 10}, other}}
+	x.endRecall(first)
+	if !slices.Equal(x.claims, []*workerWait{onWorker, other}) || !x.recalls() || x.nextExpiry() != 20 {
+		t.Errorf("after the first: %d claims, recalls %v, expiry %d", len(x.claims), x.recalls(), x.nextExpiry())
+	}
+	x.endRecall(second)
+	if !x.claimed(worker) || x.recalls() || x.nextExpiry() != 30 {
+		t.Errorf("after the second: %d claims, recalls %v, expiry %d", len(x.claims), x.recalls(), x.nextExpiry())
+	}
+}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
+	"strings"
 	"time"
 
 	goamqp "github.com/Azure/go-amqp"
@@ -31,7 +33,12 @@ type client struct {
 
 // connect returns a session of a new connection, which ends with the trial.
 func (t *trial) connect(ctx context.Context, c client) (*goamqp.Session, error) {
-	addrs := append(c.at.HTTPAddrs(), c.at.Addrs()...)
+	addrs := c.at.Addrs()
+	// A reload can move the listener for clients behind one for routers.
+	if i := slices.IndexFunc(addrs, func(a net.Addr) bool { return strings.HasSuffix(c.at.URL(), "//"+a.String()) }); i > 0 {
+		addrs = addrs[i:]
+	}
+	addrs = append(c.at.HTTPAddrs(), addrs...)
 	if len(addrs) == 0 {
 		return nil, errors.New("the router has no listener")
 	}

@@ -45,6 +45,7 @@ func TestOptionsTranscript(t *testing.T)       { checkTranscript(t, "options") }
 func TestSitesTranscript(t *testing.T)         { checkTranscript(t, "sites") }
 func TestClientsTranscript(t *testing.T)       { checkTranscript(t, "clients") }
 func TestConfigurationTranscript(t *testing.T) { checkTranscript(t, "configuration") }
+func TestObstaclesTranscript(t *testing.T)     { checkTranscript(t, "obstacles") }
 
 // checkTranscript replays a file in testdata with real routers, in fake time. A line "SITE$ ARGS" runs "sluice mesh ARGS"
 // on that site's directory, a line "% ..." is described at operator.do, and a line "## ..." is a comment. All other lines are
@@ -116,6 +117,7 @@ func (o *operator) replay(script string) {
 //	start SITE, stop SITE   starts or stops a router
 //	wait DURATION           lets time pass
 //	write FILE TEXT         writes a file, with a line break for each " | "
+//	append FILE TEXT        is like write, but keeps the content of the file
 //	cat FILE                prints a file
 //	copy DIR NEW            copies a directory
 //	context NAME            prints a saved context
@@ -138,8 +140,12 @@ func (o *operator) do(words []string) {
 		time.Sleep(time.Second)
 	case "wait":
 		time.Sleep(must(time.ParseDuration(arg)))
-	case "write":
-		check(os.WriteFile(arg, []byte(strings.ReplaceAll(strings.Join(words[2:], " "), " | ", "\n")+"\n"), 0o600))
+	case "write", "append":
+		text := strings.ReplaceAll(strings.Join(words[2:], " "), " | ", "\n") + "\n"
+		if words[0] == "append" {
+			text = string(must(os.ReadFile(arg))) + text
+		}
+		check(os.WriteFile(arg, []byte(text), 0o600))
 	case "cat":
 		o.out.Write(must(os.ReadFile(arg)))
 	case "copy":

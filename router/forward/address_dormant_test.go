@@ -23,3 +23,15 @@ func TestSuspendedAddress_ReportsFullSuccessor(t *testing.T) {
 		t.Error("the full successor is not reported")
 	}
 }
+
+func TestSuspend_NotWithUnfinishedMessages(t *testing.T) {
+	a := NewAddress("Mq", Treatment{}, Hooks{})
+	a.Kept(1)
+	if a.Control().Suspend(true) {
+		t.Error("suspended with a message that may come back")
+	}
+	a.Kept(-1)
+	if !a.Control().Suspend(false) {
+		t.Error("not suspended although it is idle")
+	}
+}

@@ -60,3 +60,14 @@ func TestWaiting_MulticastCountsOnce(t *testing.T) {
 		t.Errorf("%d messages of %d bytes are left", messages, bytes)
 	}
 }
+
+func TestWaiting_IsUnused(t *testing.T) {
+	if !new(waiting).isUnused() {
+		t.Error("a new one is in use")
+	}
+	for i, w := range []*waiting{{count: 1}, {messages: 1}, {bytes: 1}, {unflushed: []*Destination{nil}}, {fanOut: new(fanOutLoad)}} {
+		if w.isUnused() {
+			t.Errorf("case %d is unused", i)
+		}
+	}
+}

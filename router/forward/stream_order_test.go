@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"sluice/amqp"
 	"sluice/links"
 )
 
@@ -19,5 +20,28 @@ func TestStreams_EndRecall(t *testing.T) {
 	x.endRecall(second)
 	if !x.claimed(worker) || x.recalls() || x.nextExpiry() != 30 {
 		t.Errorf("after the second: %d claims, recalls %v, expiry %d", len(x.claims), x.recalls(), x.nextExpiry())
+	}
+}
+
+func TestWithoutPrefix_OnlyBetweenRouters(t *testing.T) {
+	for to, want := range map[string]string{
+		Prefix("A") + onCredit + "q":       "q",
+		Prefix("A") + settledOnTrust + "q": "q",
+		Prefix("A"):                        Prefix("A"),
+		"A" + afterID + onCredit + "q":     "A" + afterID + onCredit + "q",
+	} {
+		if got := string(withoutPrefix([]byte(to))); got != want {
+			t.Errorf("%q: got %q", to, got)
+		}
+	}
+}
+
+func TestLookUpExisting_SkipsRouterAddresses(t *testing.T) {
+	a := new(Address)
+	n := &Anonymous{Lookup: func([]byte, byte) (*Address, *amqp.Error) { return a, nil }}
+	for to, want := range map[string]*Address{"q": a, "_topo/0/A/q": nil, "_edge/E/q": nil} {
+		if n.lookUpExisting([]byte(to), 0) != want {
+			t.Errorf("%s: the lookup is wrongly made or skipped", to)
+		}
 	}
 }

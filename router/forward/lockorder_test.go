@@ -22,7 +22,7 @@ func TestLockOrderIsChecked(t *testing.T) {
 			t.Errorf("panic %q, want %q", p, want)
 		}
 	}()
-	buffers.Waiting() // any lock may be held
+	new(buffers.Pool).Waiting() // any lock may be held
 	var other Address
 	other.mu.Lock()
 }

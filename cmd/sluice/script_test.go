@@ -82,12 +82,19 @@ func status(ts *testscript.TestScript, _ bool, args []string) {
 
 // ports NAME... sets each variable to the number of a port that is free.
 func ports(ts *testscript.TestScript, _ bool, args []string) {
-	for _, name := range args {
+	for len(args) > 0 {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		ts.Check(err)
 		// They are closed only at the end, so that they all differ.
 		defer l.Close()
-		ts.Setenv(name, fmt.Sprint(l.Addr().(*net.TCPAddr).Port))
+		// The UDP port is a lock: no other script gets this number while the router does not listen yet.
+		lock, err := net.ListenPacket("udp", l.Addr().String())
+		if err != nil {
+			continue
+		}
+		ts.Defer(func() { lock.Close() })
+		ts.Setenv(args[0], fmt.Sprint(l.Addr().(*net.TCPAddr).Port))
+		args = args[1:]
 	}
 }
 

@@ -93,7 +93,7 @@ func together(ctx context.Context, c management.Caller, p *management.Page, kept
 	for _, name := range []string{"linkType", "connectionId", "linkDir", waitsForAddress, "waitsFor", "waitsSeconds", "streamWaitsFor"} {
 		at = append(at, p.Column(name))
 	}
-	if slices.Contains(at, -1) { // Qpid Dispatch does not say what links wait for
+	if slices.Contains(at, -1) { // Qpid Dispatch does not report the wait reasons of links
 		return kept
 	}
 	type same struct{ conn, dir, address, waits, stream any }

@@ -8,8 +8,8 @@ import (
 
 const (
 	// mixedCredit is the least credit of a link that carries the messages of many
-	// addresses. What a router may have under way is bounded by the senders' credit
-	// where they entered the network.
+	// addresses. The number of messages in flight from a router is already bounded by the
+	// credit of their senders, at the routers where the messages entered the network.
 	mixedCredit = 1000
 
 	// wholeBytes is up to which size a message on such a link is complete before it

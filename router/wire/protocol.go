@@ -7,7 +7,6 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
-	"sluice/amqp/transport"
 )
 
 // Protocol is the value of PropProtocol. Raise it in a release that changes what routers send to each other. Of two routers
@@ -31,7 +30,7 @@ func IsSluice(open *frames.Open) bool { return slices.Contains(open.OfferedCapab
 // CheckRelease returns the error with which to refuse a sluice router that is older than 0.8, and nil for any other peer.
 // Both operators read the error, so it names both routers; self is the ID of this one.
 func CheckRelease(open *frames.Open, self string) *amqp.Error {
-	if !IsSluice(open) || !transport.QuirksOf(open).Sluice || !predates08(open) {
+	if !IsSluice(open) || !predates08(open) {
 		return nil
 	}
 	return amqp.Errorf(amqp.CondPreconditionFailed,

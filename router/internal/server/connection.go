@@ -360,8 +360,10 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 		if refusal := s.ask(c, to, h, conn, open); refusal != nil {
 			return refusal
 		}
-		if refusal := wire.CheckRelease(open, s.cfg.ID); refusal != nil && c.Role.BetweenRouters() {
-			return refusal
+		if c.Role.BetweenRouters() {
+			if refusal := wire.CheckRelease(open, s.cfg.ID); refusal != nil {
+				return refusal
+			}
 		}
 		if slices.Contains(open.DesiredCapabilities, qd.CapAuthz) && h.User != policy.Anonymous {
 			// The peer is a router that uses this router as its authServicePlugin, and logs in on behalf of its client.

@@ -17,7 +17,7 @@ import (
 var documents = []string{
 	"README.md", "LICENSE", "deploy/UPGRADING.md", "deploy/guide", "deploy/examples", "deploy/alerts.yaml", "deploy/grafana.json",
 	"deploy/sluice.service", "deploy/sluice-names.service",
-	"deploy/kubernetes/mesh.yaml", "deploy/kubernetes/secure.yaml", "deploy/kubernetes/secure.values.yaml",
+	"deploy/kubernetes/mesh.yaml", "deploy/kubernetes/mesh.values.yaml", "deploy/kubernetes/secure.yaml", "deploy/kubernetes/secure.values.yaml",
 }
 
 // An entry is a file of a package.

@@ -13,7 +13,7 @@ func TestEdgeRoutersShareRules(t *testing.T) {
 	must(t, err)
 	values := string(rules) + "  connector {\n    host: broker\n  }\n  address{ # queues\n    prefix: q\n    waypoint: yes\n  }\nedge:\n  replicas: 1\n"
 	all := render(t, values)
-	checkPod(t, all, all["Deployment sluice-edge"], true)
+	checkPod(t, all, all["Deployment sluice-edge"])
 	text := all["ConfigMap sluice-edge"].Data["more.conf"]
 	for part, want := range map[string]bool{"enableVhostPolicy: yes": true, "targets: orders": true, "waypoint: yes": true, "broker": false} {
 		if strings.Contains(text, part) != want {
@@ -33,9 +33,9 @@ func TestEdgeRoutersShareRules(t *testing.T) {
 	}
 }
 
-// configs returns values with one edge router, and these texts as config and edge.config.
+// configs returns values with one edge router, and these texts as config and edge.config. They lack the routers' login.
 func configs(interior, edge string) string {
-	return fmt.Sprintf("config: %q\nedge: {replicas: 1, config: %q}\n", interior, edge)
+	return fmt.Sprintf("users: {secretName: users}\nconfig: %q\nedge: {replicas: 1, config: %q}\n", interior, edge)
 }
 
 func TestEdgeRulesFailClosed(t *testing.T) {
@@ -64,7 +64,7 @@ func TestEdgeRulesFailClosed(t *testing.T) {
 		{policy("enable-vhost-policy: off"), none, false},
 		{policy("# enableVhostPolicy: yes"), none, false},
 	} {
-		must(t, os.WriteFile(file, []byte(configs(c.interior, c.edge)), 0o600))
+		must(t, os.WriteFile(file, []byte(configs(c.interior, c.edge)+openRouterPorts), 0o600))
 		if out, err := run(t, chart, file); (err != nil) != c.refused || strings.Contains(out, "would bypass") != c.refused {
 			t.Errorf("%q and %q: want refused %v, got %v: %.200s", c.interior, c.edge, c.refused, err, out)
 		}
@@ -87,7 +87,7 @@ auto_link {
 connector {
   sasl_mechanisms: PLAIN
 }
-`, "")+"listeners: {operators: {policy-vhost: mine}}\n")
+`, "")+openRouterPorts+"  operators: {policy-vhost: mine}\n")
 	edge := all["ConfigMap sluice-edge"].Data
 	for part, want := range map[string]bool{"enable_vhost_policy": true, "ssl-profile": true, "oauth_provider": true, "auto_link": false} {
 		if strings.Contains(edge["more.conf"], part) != want {

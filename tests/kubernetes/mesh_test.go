@@ -24,7 +24,7 @@ import (
 // routers and shrinks again. Meanwhile clients send and receive: no accepted message is lost. Routers that
 // were stopped are not missed.
 func TestUpgradeAndScale(t *testing.T) {
-	c := newCluster(t, "shutdown:\n  delaySeconds: 1\n")
+	c := newCluster(t, openListeners+"shutdown:\n  delaySeconds: 1\n")
 	for i := range 3 {
 		c.router(i)
 	}
@@ -66,9 +66,9 @@ func TestUpgradeAndScale(t *testing.T) {
 
 func TestListenerMistakeStopsTheRollout(t *testing.T) {
 	const values = "shutdown: {delaySeconds: 0}\n"
-	c := newCluster(t, values)
+	c := newCluster(t, values+openListeners)
 	c.router(0)
-	c.objects = render(t, values+"listeners: {routers: {peerIds: other-*}}\n")
+	c.objects = render(t, values+strings.Replace(openListeners, " routers: {", " routers: {peerIds: other-*, ", 1))
 	p := c.router(1)
 	p.WaitLog("connection failed", 1)
 	if !harness.Eventually(harness.Patience, func() bool {
@@ -81,7 +81,7 @@ func TestListenerMistakeStopsTheRollout(t *testing.T) {
 
 // Commands inside of a pod reach its router, also if clients need a password and TLS, and have rules.
 func TestCommandsInsideOfAPod(t *testing.T) {
-	c := newCluster(t, "shutdown:\n  delaySeconds: 0\nreplicas: 1\nusers:\n  secretName: users\ntls:\n  secretName: tls\n"+`
+	c := newCluster(t, openRouterPorts+"shutdown:\n  delaySeconds: 0\nreplicas: 1\nusers:\n  secretName: users\ntls:\n  secretName: tls\n"+`
 config: |
   policy {
       enableVhostPolicy: yes
@@ -127,7 +127,7 @@ config: |
 // With mesh.tls, routers connect only to those that have a certificate of their authority. Renewed certificates are used
 // without a restart.
 func TestMeshWithCertificates(t *testing.T) {
-	c := newCluster(t, "shutdown:\n  delaySeconds: 0\nreplicas: 2\nmesh:\n  tls: true\nedge:\n  replicas: 1\n"+`
+	c := newCluster(t, openClientPort+"shutdown:\n  delaySeconds: 0\nreplicas: 2\nmesh:\n  tls: true\nedge:\n  replicas: 1\n"+`
 config: |
   policy {
       enableVhostPolicy: yes

@@ -23,7 +23,7 @@ func TestCustomValuesTakeEffect(t *testing.T) {
 }
 
 func TestPodsRestartForNewSettingsOnly(t *testing.T) {
-	const base = "edge: {replicas: 1}\n"
+	const base = openListeners + "edge: {replicas: 1}\n"
 	before := render(t, base)
 	for change, restarts := range map[string]bool{
 		"mesh: {connector: {cost: 5}}": true,

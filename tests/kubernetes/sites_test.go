@@ -74,7 +74,7 @@ func (s *caSite) awaitSites() {
 // Pods redeem their tokens, and take the mesh's users and policy while they run. Their volumes let them restart while the
 // CA's site is down.
 func TestPodsJoinAsSites(t *testing.T) {
-	c := newCluster(t, "")
+	c := newCluster(t, openListeners)
 	outside := c.network + "200"
 	c.objects = render(t, `
 replicas: 2
@@ -152,7 +152,7 @@ func TestJoinValuesTakeEffect(t *testing.T) {
 			t.Errorf("%q occurs %d times, want %d", text, got, want)
 		}
 	}
-	pod := render(t, "mesh: {join: {secretName: s}, peers: {paris: {host: h}}}")["StatefulSet sluice"].Spec.Template.Spec
+	pod := render(t, "mesh: {join: {secretName: s, clients: true}, peers: {paris: {host: h}}}")["StatefulSet sluice"].Spec.Template.Spec
 	if pod.Security.FSGroup == 0 {
 		t.Error("without fsGroup, the image's user cannot write to a new volume")
 	}

@@ -25,12 +25,12 @@ func TestValues(t *testing.T) {
 			values, err := os.ReadFile(file)
 			must(t, err)
 			all := render(t, string(values))
-			login := strings.Contains(string(values), "users:") || strings.Contains(string(values), "clientCertificates: true")
+			open := map[string][]string{"open.yaml": {"clients", "routers", "edge-routers"}, "custom.yaml": {"web"}}[filepath.Base(file)]
 			pods := 0
 			for _, name := range slices.Sorted(maps.Keys(all)) {
 				if o := all[name]; o.Kind == "StatefulSet" || o.Kind == "Deployment" {
 					pods++
-					checkPod(t, all, o, login)
+					checkPod(t, all, o, open...)
 				}
 			}
 			if pods == 0 {
@@ -43,9 +43,9 @@ func TestValues(t *testing.T) {
 	}
 }
 
-// checkPod checks that a pod finds its files, and that its configuration has no mistake. There is one warning, unless clients
-// have to log in: that everybody may connect.
-func checkPod(t *testing.T, all objects, o *object, login bool) {
+// checkPod checks that a pod finds its files, and that its configuration has no mistake or warning. Other pods must
+// log in at every AMQP listener, except at those named in open.
+func checkPod(t *testing.T, all objects, o *object, open ...string) {
 	pod := o.Spec.Template.Spec
 	if pod.Grace <= 10 {
 		t.Errorf("%s has only %d s for its shutdown", o.Metadata.Name, pod.Grace)
@@ -76,19 +76,16 @@ func checkPod(t *testing.T, all objects, o *object, login bool) {
 		if strings.TrimPrefix(c.Router.ID, "west-") != name {
 			t.Errorf("router %s is called %s", name, c.Router.ID)
 		}
-		open := false
 		for _, w := range c.Warnings {
-			if open = strings.Contains(w.String(), "LISTENER :5672 IS OPEN TO EVERYONE"); !open {
-				t.Error(w)
-			}
-		}
-		if open == login {
-			t.Errorf("clients have to log in: %v; everybody may connect: %v", login, open)
+			t.Error(w)
 		}
 		ports = 0
 		for _, l := range c.Listeners {
 			if l.Host == "" {
 				ports++
+				if want := !slices.Contains(open, l.Name); (!l.HTTP || l.WebSockets) && l.AuthenticatePeer != want {
+					t.Errorf("listener %s requires a login: %v, want %v", l.Name, l.AuthenticatePeer, want)
+				}
 			}
 			for _, p := range pod.Containers[0].Ports {
 				if fmt.Sprint(p.ContainerPort) == l.Port {
@@ -146,7 +143,7 @@ func TestUnknownField(t *testing.T) {
 	text, err := os.ReadFile(file)
 	must(t, err)
 	must(t, os.WriteFile(file, []byte(strings.Replace(string(text), "readOnlyRootFilesystem", "readOnlyRootFileSystem", 1)), 0o600))
-	if out, err := run(t, wrong); err == nil || !strings.Contains(out, `unknown field "spec.template.spec.containers[0].securityContext.readOnlyRootFileSystem"`) {
+	if out, err := run(t, wrong, "values/open.yaml"); err == nil || !strings.Contains(out, `unknown field "spec.template.spec.containers[0].securityContext.readOnlyRootFileSystem"`) {
 		t.Errorf("%v\n%.500s", err, out)
 	}
 }
@@ -162,9 +159,9 @@ func TestUnknownValue(t *testing.T) {
 
 // What the notes tell newcomers to type is there.
 func TestNotes(t *testing.T) {
-	out, err := run(t, "-notes", chart)
+	out, err := run(t, "-notes", chart, "values/open.yaml")
 	must(t, err)
-	for _, want := range []string{"exec sluice-0 -- sluice receive greetings", "exec sluice-1 -- sluice send greetings", "WARNING: everybody who reaches the Service"} {
+	for _, want := range []string{"exec sluice-0 -- sluice receive greetings", "exec sluice-1 -- sluice send greetings", "connect to amqp://sluice.default"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("there is no %q in\n%s", want, out)
 		}
@@ -184,7 +181,7 @@ func TestManifestsAreCurrent(t *testing.T) {
 	alerts, err := os.ReadFile(filepath.Join(deploy, "alerts.yaml"))
 	must(t, err)
 	same("sluice/files/alerts.yaml", string(alerts))
-	mesh, err := run(t, "-plain", chart)
+	mesh, err := run(t, "-plain", chart, filepath.Join(deploy, "kubernetes/mesh.values.yaml"))
 	must(t, err)
 	same("mesh.yaml", mesh)
 	edge, err := run(t, "-plain", chart, filepath.Join(deploy, "kubernetes/secure.values.yaml"))

@@ -25,8 +25,9 @@ imagePullSecrets: []
 router: {}
 # Attributes by listener. The chart has clients, routers, edge-routers, health, operators and console. Any other name adds a
 # listener, which inherits nothing and gets a port in the Service and the NetworkPolicy.
+# Helm refuses a listener that other pods could use without a login, unless it has allowInsecure: true.
 #   clients: {idleTimeoutSeconds: 60}
-#   web: {port: 8080, http: true, authenticatePeer: true, saslUsersFile: /etc/sluice/users/users}
+#   web: {port: 8080, http: true, saslUsersFile: /etc/sluice/users/users}
 listeners: {}
 # More sections for the configuration of the routers, such as addresses, connectors to brokers, and rules.
 # They may name the variables of env, such as ${BROKER_PASSWORD}.
@@ -40,8 +41,8 @@ envFrom: []
 # Names of Secrets. Their files are in /etc/sluice/secrets/NAME.
 secrets: []
 
-# A Secret whose file "users" has a line for each user, as "sluice users add" writes them. Without it, and without
-# certificates of clients, everybody who reaches the Service may send and receive.
+# A Secret whose file "users" has a line for each user, as "sluice users add" writes them. Clients need a way to log in:
+# this Secret, tls.clientCertificates, mesh.join.clients, or an oauthProvider in listeners.clients.
 users:
   secretName: ""
 
@@ -58,6 +59,7 @@ tls:
   # Clients can log in with a certificate that ca.crt of the same Secret has signed. Their common name is the user.
   clientCertificates: false
 
+# Routers need a way to log in to each other: tls, issuer, secretName or join.
 mesh:
   # Routers prove to each other who they are. cert-manager signs their certificates with an authority of their own.
   tls: false
@@ -141,7 +143,7 @@ monitoring:
   alerts: false
   labels: {}
 
-# Only routers of this release may connect as routers. The network of the cluster has to support that.
+# Only pods of this release may reach the router ports, if the cluster enforces NetworkPolicies. It does not replace a login.
 networkPolicy: true
 
 # For pods of all routers. Without affinity, the routers are spread over nodes and zones as far as possible.

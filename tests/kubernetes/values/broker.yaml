@@ -25,3 +25,7 @@ env:
         name: rabbit
         key: password
 secrets: [rabbit]
+users:
+  secretName: sluice-users
+mesh:
+  secretName: sluice-mesh

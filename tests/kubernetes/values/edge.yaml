@@ -7,3 +7,5 @@ edge:
         prefix: telemetry
         distribution: multicast
     }
+users:
+  secretName: sluice-users

@@ -4,3 +4,7 @@ resources:
   limits:
     cpu: 4
     memory: 8Gi
+users:
+  secretName: sluice-users
+mesh:
+  secretName: sluice-mesh

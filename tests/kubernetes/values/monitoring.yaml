@@ -3,3 +3,7 @@ monitoring:
   alerts: true
   labels:
     release: prometheus
+users:
+  secretName: sluice-users
+mesh:
+  secretName: sluice-mesh

@@ -1,1 +1,5 @@
 replicas: 1
+users:
+  secretName: sluice-users
+mesh:
+  secretName: sluice-mesh

@@ -9,3 +9,5 @@ service:
     external-dns.alpha.kubernetes.io/hostname: amqp.example.com
 users:
   secretName: sluice-users
+mesh:
+  secretName: sluice-mesh

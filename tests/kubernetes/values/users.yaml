@@ -2,3 +2,5 @@ users:
   secretName: sluice-users
 test:
   secretName: sluice-test
+mesh:
+  secretName: sluice-mesh

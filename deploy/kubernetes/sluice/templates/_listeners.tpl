@@ -26,15 +26,65 @@
   {{- with get $ports (toString $listener.port) }}{{ fail (printf "the listeners %s and %s have the same port" . $name) }}{{ end -}}
   {{- $_ := set $ports (toString $listener.port) $name -}}
   {{- if and $edge (has $listener.role (list "inter-router" "edge")) }}{{ $_ := unset $all $name }}{{ end -}}
+  {{- if eq (include "sluice.access" $listener) "login" }}{{ $_ := set $listener "authenticatePeer" true }}{{ end -}}
 {{- end -}}
 {{- toJson $all -}}
+{{- end }}
+
+{{/* Not empty if the router reads a value as true. */}}
+{{- define "sluice.isTrue" -}}
+{{ if regexMatch `(?i)^(true|yes|on|1)$` (toString .) }}yes{{ end }}
+{{- end }}
+
+{{/* Not empty if other pods cannot reach a listener. */}}
+{{- define "sluice.isLoopback" -}}
+{{ if regexMatch `^(127(\.\d+){3}|::1|localhost)$` (toString .host) }}yes{{ end }}
+{{- end }}
+
+{{/*
+Applies the router's rule on logins to a listener's attributes. The result is "login" if they imply authenticatePeer, and
+"undecided" if the router would refuse them. It is empty if they state a choice, or if other pods cannot use AMQP there.
+*/}}
+{{- define "sluice.access" -}}
+{{- $mechanisms := toString .saslMechanisms | upper -}}
+{{- $onlyHTTP := and (or (include "sluice.isTrue" .http) .httpRootDir) (regexMatch `(?i)^(false|no|off|0)$` (toString .websockets)) -}}
+{{- $stated := or (not (kindIs "invalid" .authenticatePeer)) (include "sluice.isTrue" .allowInsecure) (contains "ANONYMOUS" $mechanisms) -}}
+{{- if or $stated $onlyHTTP (include "sluice.isLoopback" .) -}}
+{{- else if or .saslUsersFile .oauthProvider .saslPlugin (include "sluice.isTrue" .meshClients) (contains "EXTERNAL" $mechanisms) -}}
+login
+{{- else -}}
+undecided
+{{- end -}}
+{{- end }}
+
+{{/* Fails if a listener would be open, or would refuse the probes, because a value is missing. It reports all open listeners at once. */}}
+{{- define "sluice.validateListeners" -}}
+{{- $site := include "sluice.tokens" . -}}
+{{- $mesh := "mesh.secretName, or mesh.tls=true if you have cert-manager" -}}
+{{- $logins := dict "routers" $mesh "edge-routers" $mesh "clients" (print "users.secretName" (and $site " or mesh.join.clients=true")) -}}
+{{- $open := dict -}}
+{{- range $kind := ternary (list "router" "edge") (list "router") (not (empty .Values.edge.replicas)) -}}
+  {{- range $name, $listener := include "sluice.listeners" (dict "root" $ "kind" $kind) | fromJson -}}
+    {{- $path := print (ternary "edge." "" (eq $kind "edge")) "listeners." $name -}}
+    {{- if and (eq (include "sluice.access" $listener) "undecided") (not (hasKey $open $name)) -}}
+      {{- $login := get $logins $name | default (print $path ".saslUsersFile") -}}
+      {{- $_ := set $open $name (printf "  %s: set %s; to leave it open, set %s.allowInsecure=true" $name $login $path) -}}
+    {{- end -}}
+    {{- if and (eq $name "health") $listener.sslProfile (kindIs "invalid" $listener.requireSsl) (not (include "sluice.isTrue" $listener.allowInsecure)) -}}
+      {{- fail (printf "%[1]s would refuse the probes and the PodMonitor, which use plain HTTP: set %[1]s.requireSsl=false, or set it to true and give readinessProbe and livenessProbe the scheme HTTPS" $path) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- with $open -}}
+{{- fail (printf "any pod could connect to these listeners without a login:\n%s\n\"sluice guide kubernetes\" shows how to create the Secrets" (values . | sortAlpha | join "\n")) -}}
+{{- end -}}
 {{- end }}
 
 {{/* The ports of the user's own listeners that other pods can reach, by name, as YAML. It takes root and kind. */}}
 {{- define "sluice.extraPorts" -}}
 {{- $builtIn := include "sluice.builtInListeners" . | fromYaml -}}
 {{- range $name, $listener := include "sluice.listeners" . | fromJson }}
-{{- if not (or (hasKey $builtIn $name) (regexMatch `^(127\.|::1$|localhost$)` (toString $listener.host))) }}
+{{- if not (or (hasKey $builtIn $name) (include "sluice.isLoopback" $listener)) }}
 {{ quote $name }}: {{ $listener.port }}
 {{- end }}
 {{- end }}
@@ -83,8 +133,6 @@ console: {host: 127.0.0.1, port: 8673, http: true{{ if $rules }}, policyVhost: o
   {{- if and $rules (eq $name "edge-routers") (include "sluice.meshSecret" $.root) }}
   policyVhost: edge-routers
   {{- end }}
-  {{- else if $v.networkPolicy }}
-  allowInsecure: true
   {{- end }}
 {{- end }}
 {{- end }}

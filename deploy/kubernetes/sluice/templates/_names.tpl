@@ -77,7 +77,7 @@ secret-{{ if regexMatch `^[^.]{1,56}$` . }}{{ . }}{{ else }}{{ replace "." "-" .
 {{/* Not empty if clients must authenticate. */}}
 {{- define "sluice.login" -}}
 {{- $clients := (include "sluice.listeners" (dict "root" . "kind" "router") | fromJson).clients -}}
-{{- if regexMatch `(?i)^(true|yes|on|1)$` (toString $clients.authenticatePeer) }}yes{{ end -}}
+{{- include "sluice.isTrue" $clients.authenticatePeer -}}
 {{- end }}
 
 {{/* Merges a list of maps into YAML. Later keys override, also with false or 0, and null removes a key. */}}

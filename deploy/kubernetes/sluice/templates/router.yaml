@@ -1,6 +1,7 @@
 {{- $name := include "sluice.name" . -}}
 {{- include "sluice.validate" . -}}
 {{- $config := printf "%s\n" (include "sluice.config" (dict "root" . "kind" "router")) -}}
+{{- include "sluice.validateListeners" . -}}
 {{- $files := list "router.conf" "$(POD_NAME).conf" -}}
 {{- if .Values.config }}{{ $files = append $files "more.conf" }}{{ end -}}
 apiVersion: v1

@@ -1,0 +1,4 @@
+listeners:
+  clients: {allowInsecure: true}
+  routers: {allowInsecure: true}
+  edge-routers: {allowInsecure: true}

@@ -60,7 +60,7 @@ func Start(dir, router string) (*Reporter, error) {
 }
 
 // openPrivate creates and opens a directory. It fails if dir is a symbolic link, or if other users may change it. On Windows,
-// that means all users: the owner and the rights of single accounts are not checked.
+// that means its owner or all users: the rights of single accounts are not checked.
 func openPrivate(dir string) (*os.Root, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {

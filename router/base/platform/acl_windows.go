@@ -9,10 +9,6 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// serviceSID identifies the account "NT SERVICE\sluice". Windows derives it from the SHA-1 hash of the service's name, so it
-// is the same on every machine, and a site can join before the service is installed. "sc showsid sluice" prints it.
-const serviceSID = "S-1-5-80-1288017535-95696226-433166439-2265323243-929133565"
-
 // privateSecurity returns a security descriptor that gives full access to this process's user, SYSTEM, the administrators
 // and the service, and inherits nothing from the directory. inheritance has the flags of each entry, in SDDL.
 func privateSecurity(inheritance string) (*windows.SECURITY_DESCRIPTOR, error) {

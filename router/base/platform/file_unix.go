@@ -22,6 +22,9 @@ func OpenForLock(path string) (*os.File, error) { return os.Open(path) }
 // MkdirPrivate creates a directory and its missing parents, with mode 0700.
 func MkdirPrivate(path string) error { return os.MkdirAll(path, 0o700) }
 
+// CheckFolder returns nil. On Unix, only root can create directories in the places where a router keeps its files.
+func CheckFolder(string) error { return nil }
+
 // CreateTemp creates the file ".NAME.NUMBER" beside path, which is to be renamed to path. The file has mode 0600 until the
 // caller sets its mode and owner.
 func CreateTemp(path string, _ fs.FileMode, _ bool) (*os.File, error) {

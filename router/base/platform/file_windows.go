@@ -81,11 +81,11 @@ func open(path string, flag int, security *windows.SECURITY_DESCRIPTOR) (*os.Fil
 }
 
 // MkdirPrivate creates a directory and its missing parents as private directories. Files that other programs create in
-// them inherit the restriction.
+// them inherit the restriction. The folders that exist already must pass [CheckFolder].
 func MkdirPrivate(path string) error {
 	path = filepath.Clean(path)
 	if isDir(path) {
-		return nil
+		return CheckFolder(path)
 	}
 	if parent := filepath.Dir(path); parent != path {
 		if err := MkdirPrivate(parent); err != nil {
@@ -100,7 +100,7 @@ func MkdirPrivate(path string) error {
 	if err != nil && !isDir(path) { // another process may have created it meanwhile
 		return &os.PathError{Op: "mkdir", Path: path, Err: err}
 	}
-	return nil
+	return CheckFolder(path)
 }
 
 func isDir(path string) bool {

@@ -100,6 +100,10 @@ func readFile(path string, r *reporter) []section {
 		return nil
 	}
 	defer f.Close()
+	if err := files.CheckFolder(filepath.Dir(path)); err != nil {
+		r.mistake(whole, "%v", err)
+		return nil
+	}
 	data, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
 	switch {
 	case err != nil:

@@ -89,6 +89,9 @@ func (d Dir) Certificate() (*x509.Certificate, error) {
 }
 
 func (d Dir) checkVersion() error {
+	if err := files.CheckFolder(string(d)); err != nil {
+		return err
+	}
 	if !d.Has(versionFile) {
 		return fmt.Errorf("%s has no %s; use the directory that \"sluice mesh init\" or \"sluice mesh join\" created", files.Whole(string(d)), versionFile)
 	}

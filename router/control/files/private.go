@@ -18,5 +18,8 @@ func OpenFile(path string, flag int, mode fs.FileMode) (*os.File, error) {
 // MkdirPrivate creates a directory and its missing parents, with mode 0700.
 func MkdirPrivate(path string) error { return platform.MkdirPrivate(path) }
 
+// CheckFolder returns an error on Windows if another user owns dir or a folder above it.
+func CheckFolder(dir string) error { return platform.CheckFolder(dir) }
+
 // Perm returns the permission bits of the file at path, which info describes. On Windows, they follow its access control list.
 func Perm(path string, info fs.FileInfo) fs.FileMode { return platform.Perm(path, info) }

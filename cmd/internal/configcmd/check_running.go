@@ -9,6 +9,7 @@ import (
 
 	"sluice/cmd/internal/command"
 	"sluice/cmd/internal/management"
+	"sluice/router/control/auth"
 	"sluice/router/control/config"
 	"sluice/router/control/schema"
 )
@@ -100,6 +101,11 @@ func settings(e *schema.Entity, names []string, row []any) map[string]any {
 // the passwords from cfg to running, so that they do not count as changes. The password of a private key gets only a note
 // instead of a line, because it is already known to decrypt the key.
 func uncompared(running, cfg *config.Config, notes io.Writer) (lines []command.PlanLine) {
+	collector := cfg.Router.TraceCollector.Reveal()
+	if shown := auth.RedactURLs(collector); shown != collector && shown == running.Router.TraceCollector.Reveal() {
+		running.Router.TraceCollector = cfg.Router.TraceCollector
+		lines = append(lines, command.PlanLine{Sign: "?", What: "router", Text: "the credentials in traceCollector cannot be compared; a change needs a restart"})
+	}
 	inCommon(running.Connectors, cfg.Connectors, (*config.Connector).Key, func(old, now *config.Connector) {
 		old.SASLPassword = now.SASLPassword
 		if now.SASLPassword != "" || old.SASLUsername != "" {

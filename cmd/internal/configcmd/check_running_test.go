@@ -41,6 +41,9 @@ func TestPasswordsThatCannotBeCompared(t *testing.T) {
 		{connector + "}", connector + "}", ""},
 		{connector + "}", connector + ", saslUsername: u, saslPassword: 'pass:p'}", "connector c"},
 		{connector + ", saslUsername: u}", connector + "}", "connector c"},
+		{"router: {traceCollector: 'http://h'}", "router: {traceCollector: 'http://h'}", ""},
+		{"router: {traceCollector: 'http://xxxxx@h'}", "router: {traceCollector: 'http://u:p@h'}", "router"},
+		{"router: {traceCollector: 'http://xxxxx@h'}", "router: {traceCollector: 'http://u:p@other'}", ""}, // an ordinary change
 		{proxy + "}", proxy + "}", ""},
 		{proxy + "}", proxy + ", username: u, password: 'pass:p'}", "proxyProfile p"},
 		{proxy + ", username: u}", proxy + "}", "proxyProfile p"},

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/router/control/auth"
 	"sluice/router/control/config"
 )
 
@@ -28,7 +29,7 @@ func (r *publishReport) addValues(current, next *config.Mesh) {
 		if strings.ContainsAny(c.Sign, "+-~") {
 			lines[c.What] = &r.Changes[i]
 		}
-		r.Changes[i].What, r.Changes[i].Text = redactURLs(c.What), redactURLs(c.Text)
+		r.Changes[i].What, r.Changes[i].Text = auth.RedactURLs(c.What), auth.RedactURLs(c.Text)
 	}
 	before := current.Settings()
 	after := next.Settings()
@@ -53,21 +54,10 @@ func changedValues(before, after map[string]string) (changes []valueChange) {
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		if before[name] != after[name] {
-			changes = append(changes, valueChange{name, redactURLs(before[name]), redactURLs(after[name])})
+			changes = append(changes, valueChange{name, auth.RedactURLs(before[name]), auth.RedactURLs(after[name])})
 		}
 	}
 	return changes
-}
-
-// An address or a container ID can be a URL.
-var (
-	urlUser  = regexp.MustCompile(`(\w://)\S*@`)
-	urlQuery = regexp.MustCompile(`(\w://[^\s?]*\?)[^\s,]+`)
-)
-
-// redactURLs hides the parts of URLs that can hold a password or a token.
-func redactURLs(text string) string {
-	return urlQuery.ReplaceAllString(urlUser.ReplaceAllString(text, "${1}xxxxx@"), "${1}xxxxx")
 }
 
 // text formats the change for printing below a preview line that has the given sign.

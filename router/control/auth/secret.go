@@ -3,6 +3,7 @@ package auth
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"unicode"
 
@@ -28,6 +29,16 @@ func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
 // Reveal returns the text itself.
 func (s Secret) Reveal() string { return string(s) }
+
+var (
+	urlUser  = regexp.MustCompile(`(\w://)\S*@`)
+	urlQuery = regexp.MustCompile(`(\w://[^\s?]*\?)[^\s,]+`)
+)
+
+// RedactURLs hides the parts of the URLs in text that can hold a password or a token: the user information and the query.
+func RedactURLs(text string) string {
+	return urlQuery.ReplaceAllString(urlUser.ReplaceAllString(text, "${1}xxxxx@"), "${1}xxxxx")
+}
 
 // maxPasswordLine is how much of the first line of a password file counts, in
 // bytes. The router that sluice succeeds reads no more, and a file that works

@@ -15,8 +15,8 @@ const maxIDLength = 127
 func (b *builder) addRouter(e *entity) {
 	b.router = e
 	r := decode(e, Router{Pos: e.pos})
-	if u, err := url.Parse(r.TraceCollector); r.TraceCollector != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
-		b.mistake(e.posOf("traceCollector"), "traceCollector must be a URL such as http://127.0.0.1:4318, but is %s", quoted(r.TraceCollector))
+	if u, err := url.Parse(r.TraceCollector.Reveal()); r.TraceCollector != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
+		b.mistake(e.posOf("traceCollector"), "traceCollector must be a URL such as http://127.0.0.1:4318, with percent-encoding for special characters in a password")
 	}
 	if err := logging.CheckTimeFormat(r.TimestampFormat); err != nil {
 		b.mistake(e.posOf("timestampFormat"), "timestampFormat %s is not a format for strftime: %v", quoted(r.TimestampFormat), err)

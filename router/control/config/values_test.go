@@ -83,6 +83,7 @@ func TestProblemsHideSecrets(t *testing.T) {
 	for _, text := range []string{
 		`connector: {saslPassword: [hunter2]}`, `connector: {saslPasword: hunter2}`, `sslProfile: {name: p, password: {a: hunter2}}`,
 		`connector: {host: "amqp://u:hunter2@h:1"}`, `connector: {host: "u:hunter2@h"}`, `listener: {failoverUrls: "amqp://u:hunter2@h"}`,
+		`router: {traceCollector: "http://u:hunter2 x@h"}`, `router: {traceCollector: "htp://hunter2@h?key=hunter2"}`,
 		`router: {traceCollector: "ftp://u:hunter2@h"}`, `oauthProvider: {name: o, audiences: a, issuer: "https://u:hunter2@h"}`,
 		`connector: {host: "amqp://u:hunter2@h", saslUsername: u}`, `authServicePlugin: {name: s, authService: "amqp://u:hunter2@h:1"}`,
 	} {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/amqp/encoding"
+	"sluice/router/control/auth"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 )
@@ -70,6 +71,9 @@ func routerValues(c *config.Router, s *measure.Snapshot, changes []string) map[s
 		"managed": texts(changes), "effectiveMemoryLimit": s.MemoryLimit, "processors": uint32(runtime.GOMAXPROCS(0)),
 		"abortedDeliveries": s.Aborted, "streamFallbacks": s.StreamFallbacks,
 	})
+	if c.TraceCollector != "" {
+		v["traceCollector"] = auth.RedactURLs(c.TraceCollector.Reveal())
+	}
 	if s.MeshConfigVersion != 0 {
 		v["meshConfigVersion"] = strconv.FormatInt(s.MeshConfigVersion, 10)
 	}

@@ -9,12 +9,14 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"strconv"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"sluice/links"
+	"sluice/router/control/auth"
 )
 
 const (
@@ -78,9 +80,9 @@ func (e *Exporter) export(ctx context.Context, client *http.Client, batch []*lin
 func (e *Exporter) report(err error) {
 	switch {
 	case err != nil && !e.failing:
-		e.log.Warn().Err(err).Str("collector", e.url.Redacted()).Msg("traces may be lost: the collector does not accept them")
+		e.log.Warn().Err(err).Str("collector", auth.RedactURLs(e.url.String())).Msg("traces may be lost: the collector does not accept them")
 	case err == nil && e.failing:
-		e.log.Info().Str("collector", e.url.Redacted()).Msg("the collector accepts traces again")
+		e.log.Info().Str("collector", auth.RedactURLs(e.url.String())).Msg("the collector accepts traces again")
 	}
 	e.failing = err != nil
 }
@@ -100,6 +102,9 @@ func (e *Exporter) post(ctx context.Context, client *http.Client, body []byte, s
 	}
 	req.Header = e.headers
 	res, err := client.Do(req)
+	if failure, ok := errors.AsType[*url.Error](err); ok {
+		err = failure.Err // without the URL, whose user name and query may be secret
+	}
 	if err != nil {
 		return result{err: err, retryable: true}
 	}

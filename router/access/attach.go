@@ -30,7 +30,7 @@ func (p Principal) Attach(a *frames.Attach, links func() int) Verdict {
 		return p.decideTerminus(terminus{Send, routeTargetNode, t.Address, t.Dynamic, t.DynamicNodeProperties, t.Capabilities})
 	case !sends && s != nil:
 		return p.decideTerminus(terminus{Receive, routeSourceNode, s.Address, s.Dynamic, s.DynamicNodeProperties, s.Capabilities})
-	case p.Rights != nil:
+	case p.Rights.confines():
 		return p.refusedByGroup(errLink)
 	}
 	return Verdict{}

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"strings"
 
 	"sluice/amqp"
@@ -20,9 +21,8 @@ var (
 	errDynamic     = groupNeeds("allowDynamicSource for a temporary address")
 	errAnonymous   = groupNeeds("allowAnonymousSender for a sender without an address")
 	errPhase       = unauthorized("policy violation on target: the user may not set the message annotation x-opt-qd.phase")
-	errReadOnly    = unauthorized("the user may read from management, but not change anything")
-	errClose       = unauthorized("the user may not close connections")
-	errLinkRoute   = unauthorized("the user may not make link routes")
+	errClose       = unauthorized("the user may not close connections; set allowAdminStatusUpdate: yes in the user's group")
+	errLinkRoute   = unauthorized("the user may not make link routes; set allowDynamicLinkRoutes: yes in the user's group")
 )
 
 func unauthorized(format string, args ...any) *amqp.Error {
@@ -45,7 +45,18 @@ func require(allowed bool, refusal *amqp.Error) *amqp.Error {
 // checkRights applies the rules of the principal's group.
 func (p Principal) checkRights(action Action, text string) *amqp.Error {
 	r := p.Rights
-	if r == nil && action != Tap {
+	switch {
+	case action == Tap:
+		return p.checkTap(text, true)
+	case r == nil:
+		return nil
+	case action == TapWithoutPolicy:
+		return p.checkTap(text, false)
+	case action == ChangeRouter:
+		return r.checkChange()
+	case action == CloseConnection:
+		return cmp.Or(r.checkChange(), require(r.Close, errClose))
+	case r.Unconfined:
 		return nil
 	}
 	switch action {
@@ -82,16 +93,17 @@ func (p Principal) checkRights(action Action, text string) *amqp.Error {
 		return checkServing(r.maySend(text), text, "targets")
 	case ClaimEdge:
 		return r.checkEdgeID(text)
-	case Tap, TapWithoutPolicy:
-		return p.checkTap(text, action == Tap)
-	case ChangeRouter:
-		return require(!r.ReadOnly, errReadOnly)
-	case CloseConnection:
-		return require(r.Close, errClose)
 	case CreateLinkRoute:
 		return require(r.LinkRoutes, errLinkRoute)
 	}
 	return errLink
+}
+
+func (r *Rights) checkChange() *amqp.Error {
+	if r.ReadOnly == "" {
+		return nil
+	}
+	return unauthorized("management is read-only %s", r.ReadOnly)
 }
 
 func (r *Rights) maySend(text string) bool {
@@ -137,7 +149,7 @@ func (p Principal) checkTap(source string, hasPolicy bool) *amqp.Error {
 	switch {
 	case hasPolicy && (r == nil || !r.Tap):
 		return unauthorized("user %.128q may not tap; set allowTap: yes in the user's group", p.User)
-	case !hasPolicy && (r.ReadOnly || !r.maySend(address.Management)):
+	case !hasPolicy && (r.ReadOnly != "" || !r.maySend(address.Management)):
 		return unauthorized("user %.128q may not tap: without a policy, only those who may change the router can; "+
 			"connect as a user who may, for example from the router's machine, or set allowTap in a policy", p.User)
 	case isPattern && r.checkPattern(source, false) != nil:

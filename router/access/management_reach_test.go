@@ -21,7 +21,7 @@ func TestManagementReach(t *testing.T) {
 		{"few senders", func(p *Principal) { p.Rights.Senders = 5 }, true, false},
 		{"only the router's own address", func(p *Principal) { p.Rights.Targets = local }, true, false},
 	} {
-		p := Principal{Rights: new(*Looking())}
+		p := Principal{Rights: ReadOnlyRights("in this test")}
 		c.change(&p)
 		if own, others := p.ManagementReach(); own != c.own || others != c.others {
 			t.Errorf("%s: own router %t and other routers %t, want %t and %t", c.name, own, others, c.own, c.others)

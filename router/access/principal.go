@@ -67,7 +67,7 @@ func (p Principal) Decide(action Action, text string) Verdict {
 }
 
 // Restricted reports whether there is any address that Decide may refuse or rename.
-func (p Principal) Restricted() bool { return p.Rights != nil || p.Tenant != "" }
+func (p Principal) Restricted() bool { return p.Rights.confines() || p.Tenant != "" }
 
 func (p Principal) refusedByGroup(err *amqp.Error) Verdict {
 	if p.Rights == nil {

@@ -35,17 +35,23 @@ type Rights struct {
 	// Tap lets the peer watch the messages of its sources.
 	Tap bool
 
-	// ReadOnly lets the peer look at what management shows, and change nothing.
-	ReadOnly bool
+	// ReadOnly, if not empty, lets the peer read from management but change nothing. It gives the reason and the remedy, in
+	// words that follow "management is read-only".
+	ReadOnly string
+	// Unconfined makes the rights equal to nil rights in all but management and taps.
+	Unconfined bool
 }
 
-// Looking are the rights to do everything but change what management shows.
-func Looking() *Rights { return looking }
-
-var looking = &Rights{
-	By: "management is read-only without a login", Senders: math.MaxInt, Receivers: math.MaxInt, Sources: everything, Targets: everything,
-	DynamicSource: true, Anonymous: true, Proxy: true, Waypoint: true, Fallback: true, LinkRoutes: true, ReadOnly: true,
+// ReadOnlyRights returns the rights to use every address, and to change nothing by management for the given reason.
+func ReadOnlyRights(reason string) *Rights {
+	return &Rights{
+		By: "management is read-only without a policy", Senders: math.MaxInt, Receivers: math.MaxInt, Sources: everything, Targets: everything,
+		DynamicSource: true, Anonymous: true, Proxy: true, Waypoint: true, Fallback: true, LinkRoutes: true, ReadOnly: reason,
+	}
 }
+
+// confines reports whether r may refuse anything other than a management request or a tap.
+func (r *Rights) confines() bool { return r != nil && !r.Unconfined }
 
 var everything = func() *Names {
 	n := &Names{all: true}

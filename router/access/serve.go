@@ -10,7 +10,7 @@ import (
 // The tenant is the prefix of all addresses of the peer. MayServe compares only the words before the first wildcard, and so
 // errs towards true: Principal.Decide makes the exact decision for each link.
 func (r *Rights) MayServe(sends bool, tenant string, route address.Pattern) bool {
-	if r == nil {
+	if !r.confines() {
 		return true
 	}
 	names, wanted := r.Sources, patternHead(route.String())

@@ -37,7 +37,7 @@ func (p Principal) confine(action Action, text string) (own, full string, err *a
 		return text, full, err
 	case ServeSenders, ServeReceivers:
 		own, inside := strings.CutPrefix(address.Trim(text), p.Tenant)
-		if !inside && p.Rights != nil { // without a policy, the link routes and auto-links alone say what a broker serves
+		if !inside && p.Rights.confines() { // without a policy, the link routes and auto-links alone say what a broker serves
 			err = unauthorized("%.256q is outside the tenant of the container; give the container a vhost without tenant, and a listener without multiTenant", text)
 		}
 		return own, text, err

@@ -253,7 +253,7 @@ func (p *peer) answered(why string) {
 
 func (p *peer) change() {
 	p.message("$management", createRequest(p.replyTo(), "router.config.address", "prefix", "x"))
-	p.answered("no right to make this change")
+	p.answered("management is read-only")
 }
 
 func (p *peer) nameFile(target string) {

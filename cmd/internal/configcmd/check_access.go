@@ -81,7 +81,7 @@ func explainAccess(c *cli.Context, w io.Writer, cfg *config.Config, rules *polic
 		return err
 	}
 	if !rules.Enabled() {
-		explainOpenRouter(w, principals, callers[0].MeshClient)
+		explainOpenRouter(w, principals)
 		return nil
 	}
 	for _, v := range cfg.Vhosts {
@@ -97,19 +97,12 @@ func explainAccess(c *cli.Context, w io.Writer, cfg *config.Config, rules *polic
 
 const policyOff = "enableVhostPolicy is off in the policy section"
 
-func explainOpenRouter(w io.Writer, principals []access.Principal, meshClient bool) {
+func explainOpenRouter(w io.Writer, principals []access.Principal) {
 	fmt.Fprintf(w, "%s may send to and receive from every address, because %s\n", principals[0].User, policyOff)
 	if principals[0].Tenant != "" {
 		fmt.Fprintln(w, "  tenant:", byListener(principals, describeTenant))
 	}
-	switch management := byListener(principals, describeManagement); {
-	case management == readOnly && meshClient:
-		fmt.Fprintln(w, "  management: read only, as for every client of the mesh")
-	case management == readOnly && principals[0].User == policy.Anonymous:
-		fmt.Fprintln(w, "  management: read only, because the user has not logged in")
-	default:
-		fmt.Fprintln(w, "  management:", management)
-	}
+	fmt.Fprintln(w, "  management:", byListener(principals, describeManagement))
 }
 
 // places are where the principals apply, if a user has two.
@@ -132,14 +125,12 @@ func describeTenant(p access.Principal) string {
 	return fmt.Sprintf("yes (its addresses are below %q)", p.Tenant)
 }
 
-const readOnly = "read only"
-
 func describeManagement(p access.Principal) string {
-	switch {
-	case p.Manage().Err != nil:
+	if p.Manage().Err != nil {
 		return "no access"
-	case !allows(p, access.ChangeRouter):
-		return readOnly
+	}
+	if refusal := p.Decide(access.ChangeRouter, "").Err; refusal != nil {
+		return strings.TrimPrefix(refusal.Description, "management is ")
 	}
 	return "read and change"
 }
@@ -234,6 +225,10 @@ func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Gr
 	line("links", "%s and %s for each connection", number(g.MaxSenders, "sender"), number(g.MaxReceivers, "receiver"))
 	line("management", "%s", byListener(principals, describeManagement))
 	manages := widest.Manage().Err == nil
+	routes, routesText := manages && allows(widest, access.CreateLinkRoute), "link routes to this client"
+	if routes && !allows(widest, access.ChangeRouter) {
+		routes, routesText = false, routesText+" (unless it is an edge router)"
+	}
 	var may, not []string
 	for _, p := range []struct {
 		may  bool
@@ -242,7 +237,7 @@ func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Gr
 		{g.AllowDynamicSource, "temporary addresses for replies"}, {g.AllowAnonymousSender, "senders without an address"}, {allows(widest, access.NameUser), "messages with the user-id of others"},
 		{g.AllowWaypointLinks, "waypoint links (they take messages from an address, and send them on)"}, {g.AllowFallbackLinks, "fallback links (they get messages that have no other receiver)"},
 		{g.AllowSharedSubscriptions, "shared subscriptions"}, {g.AllowTap && widest.Tenant == "", "taps"},
-		{manages && allows(widest, access.CreateLinkRoute), "link routes to this client"},
+		{routes, routesText},
 		{manages && allows(widest, access.CloseConnection), "closing the connections of others"},
 	} {
 		if p.may {

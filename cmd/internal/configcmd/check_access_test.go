@@ -85,6 +85,7 @@ func TestExplainAccess(t *testing.T) {
 	const (
 		open    = "listener: {port: 5672}\n"
 		tenant  = "listener: {port: 5672, multiTenant: yes}\n"
+		remedy  = "set allowManagementChanges: yes in the user's group"
 		replies = "allowed: temporary addresses for replies"
 	)
 	group := func(settings string) string {
@@ -97,7 +98,11 @@ func TestExplainAccess(t *testing.T) {
 		{tenant, "alice --vhost v --send q", `alice may send to "q" ("v/q" outside the tenant), because enableVhostPolicy is off in the policy section`},
 
 		{open, "anonymous", "management: read and change"},
-		{open, "anonymous --from 192.0.2.1", "management: read only, because the user has not logged in"},
+		{open, "anonymous --from 192.0.2.1", "management: read-only from other machines without a login; to allow changes, enable a vhost policy, and " + remedy},
+		{open, "alice --from 192.0.2.1", "management: read-only from other machines; to allow changes, enable a vhost policy, and " + remedy},
+		{open + group("targets: '*'"), "alice --vhost v --from 192.0.2.1", "management: read-only from other machines; to allow changes, " + remedy},
+		{open + group("targets: '*'"), "alice --vhost v --from 192.0.2.1", replies}, // no link routes, and no closing of connections
+		{open + group("targets: $management"), "alice --vhost v --from 192.0.2.1", "management: read and change"},
 
 		{open + group("allowTap: yes"), "alice --vhost v", replies + ", taps"},
 		{tenant + group("allowTap: yes"), "alice --vhost v", replies},

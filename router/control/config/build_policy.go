@@ -192,8 +192,10 @@ func (b *builder) group(a attr) Group {
 	g.Sources, g.SourcePatterns = b.namesOf(e, "sources")
 	g.Targets, g.TargetPatterns = b.namesOf(e, "targets")
 	g.DenyUserIDProxy = e.get("allowUserIdProxy") != nil && !g.AllowUserIDProxy
-	g.ReadOnlyManagement = !e.yes("allowManagementChanges")
-	g.ManagementForAll = e.get("allowManagementChanges") != nil && !g.ReadOnlyManagement
+	if e.get("allowManagementChanges") != nil {
+		g.ManagementForAll = e.yes("allowManagementChanges")
+		g.ReadOnlyManagement = !g.ManagementForAll
+	}
 	for _, user := range g.Users {
 		if user != AnyUser && strings.Contains(user, "*") {
 			b.warn(e.posOf("users"), "%s is the name of one user, not a pattern; use * alone for all users", quoted(user))

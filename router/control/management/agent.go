@@ -28,6 +28,7 @@ type Agent struct {
 	site  *siteGuard     // see ProtectSite
 
 	origins requestRecords // see RecordOrigin
+	denials requestRecords // see RecordDenial
 	lookups *originLookups // of the current connection to the router
 
 	failed   time.Time // when the failures were begun to be counted
@@ -134,7 +135,7 @@ func (a *Agent) attend(ctx context.Context) error {
 			o.take(h.q, h.m)
 		case m := <-denied:
 			if q := a.receive(m); q != nil {
-				q.err = a.denial(q)
+				q.err = a.denial(m.Bytes)
 				o.take(q, m)
 			}
 		case m := <-a.lookups.answers:
@@ -179,13 +180,18 @@ func (a *Agent) receive(m service.Message) *request {
 	return q
 }
 
-// denial is the answer to a request that the client's connection has refused.
-func (a *Agent) denial(q *request) *Status {
-	text := ": the client has no right to make this change; the router's log names the rule"
-	if a.site.active() && changesAccess(q) {
-		text += ". Note that " + accessRule
-	}
-	return &Status{statusForbidden, statusWords[statusForbidden] + text}
+// RecordDenial notes why a client's connection has refused a request, so that the reply can say so. It is safe for concurrent
+// use.
+func (a *Agent) RecordDenial(message []byte, reason string) {
+	a.denials.add(requestRecord{digest: bareDigest(message), reason: reason})
+}
+
+// denial is the answer to a request that the client's connection has refused. A streamed request has no record.
+func (a *Agent) denial(message []byte) *Status {
+	digest := bareDigest(message)
+	record, _ := a.denials.takeFirst(func(r requestRecord) bool { return r.digest == digest })
+	reason := cmp.Or(record.reason, "the client has no right to make this change; the router's log names the rule")
+	return &Status{statusForbidden, statusWords[statusForbidden] + ": " + reason}
 }
 
 // answer answers a request.

@@ -100,7 +100,10 @@ func TestAgent_LogsWhoHasAsked(t *testing.T) {
 			check(logged("operation=READ, type=x, name=y", 25), strings.Repeat(failure, 20))
 			time.Sleep(time.Second)
 		}
-		check(a.denial(orPanic(decode(createListener("1")))).Error(), "Forbidden: the client has no right to make this change; the router's log names the rule")
+		a.RecordDenial(createListener("1"), "one")
+		a.RecordDenial(createListener("2"), "two")
+		check(a.denial(createListener("2")).Error(), "Forbidden: two")
+		check(a.denial(createListener("2")).Error(), "Forbidden: the client has no right to make this change; the router's log names the rule")
 		check(ErrNotFound.Error(), "Not Found")
 	})
 }

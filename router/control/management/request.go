@@ -94,7 +94,9 @@ func Effect(b []byte) (alters, closes, routes bool) {
 		return q.operation == "GET-LOGINS", false, false // users' groups are for administrators only
 	}
 	e := schema.ByName(q.typ)
-	return true, q.operation != "CREATE" && (e == nil || e.Name == "connection"), e != nil && e.Name == "router.connection.linkRoute"
+	// An edge router needs no right to change the router for its link routes, and operations such as RELOAD ignore the type.
+	routes = e != nil && e.Name == "router.connection.linkRoute" && nodeOperations[q.operation] == nil
+	return true, q.operation != "CREATE" && (e == nil || e.Name == "connection"), routes
 }
 
 // changes tells whether an operation may change something.

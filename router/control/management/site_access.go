@@ -86,6 +86,7 @@ type requestRecord struct {
 	digest   [sha256.Size]byte
 	expires  time.Time
 	origin   *origin // only in Agent.origins
+	reason   string  // only in Agent.denials
 }
 
 func (r *requestRecord) matches(bare []byte) bool {

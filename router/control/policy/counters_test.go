@@ -155,9 +155,11 @@ func TestRights_ByOriginOfTheLogin(t *testing.T) {
 		caller             Caller
 		change, linkRoutes bool
 	}{
-		{off, Caller{User: "ann"}, true, true},
+		{off, Caller{User: "ann", Local: true}, true, true},
+		{off, Caller{User: "ann"}, false, true}, // for an edge router; a client also needs the right to make changes
 		{off, Caller{User: "ann", Enrolled: true, MeshClient: true}, false, false},
-		{on, Caller{User: "ann"}, true, true},
+		{on, Caller{User: "ann", Local: true}, true, true},
+		{on, Caller{User: "ann"}, false, true},
 		{on, Caller{User: "ann", Enrolled: true}, false, true},
 		{on, Caller{User: "ann", Enrolled: true, MeshClient: true}, false, false},
 	} {

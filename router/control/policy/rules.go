@@ -191,11 +191,6 @@ type Caller struct {
 	MultiTenant bool `json:",omitempty"`
 }
 
-// readOnlyByDefault reports whether the caller may change nothing by management, unless a group says so explicitly.
-func (c *Caller) readOnlyByDefault() bool {
-	return c.Enrolled || c.User == Anonymous && !c.Local && !c.Connector
-}
-
 // Anonymous is the user who has not logged in.
 const Anonymous = access.Anonymous
 
@@ -320,14 +315,9 @@ func (d *Decision) Rights(c *Caller) *access.Rights {
 		DynamicSource: g.AllowDynamicSource, Anonymous: g.AllowAnonymousSender, Proxy: g.AllowUserIDProxy,
 		Waypoint: g.AllowWaypointLinks, Fallback: g.AllowFallbackLinks, LinkRoutes: g.AllowDynamicLinkRoutes, Close: g.AllowAdminStatusUpdate,
 		NoSharedSubscriptions: !g.AllowSharedSubscriptions, Tap: g.AllowTap, EdgeProxy: !g.DenyUserIDProxy,
-
-		ReadOnly: g.ReadOnlyManagement || c.readOnlyByDefault() && !g.ManagementForAll,
 	}
 	if c.Enrolled && !c.MeshClient { // an edge site has checked its clients under the mesh's policy
 		r.Proxy = !g.DenyUserIDProxy
-	}
-	if c.MeshClient && r.ReadOnly { // a link route would take over the links of others
-		r.LinkRoutes = false
 	}
 	r.TenantVhost = d.vhost != nil && d.vhost.Tenant
 	if c.Alias != c.User {
@@ -341,6 +331,10 @@ func (d *Decision) Rights(c *Caller) *access.Rights {
 		if !g.TargetPatterns || len(g.Group.Targets) == 0 {
 			r.Targets = c.Grant.Targets
 		}
+	}
+	r.ReadOnly = c.readOnlyReason(g.Group, r.Targets)
+	if c.MeshClient && r.ReadOnly != "" { // at a listener for edge routers, a link route would take over the links of others
+		r.LinkRoutes = false
 	}
 	return r
 }

@@ -62,7 +62,7 @@ func (c complaints) Write(line []byte) (int, error) {
 func Serve(ctx context.Context, l net.Listener, h http.Handler, log zerolog.Logger) error {
 	srv := &http.Server{
 		Handler:           h,
-		ConnContext:       withHandshakeStart,
+		ConnContext:       withConn,
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       headerTimeout,
 		WriteTimeout:      writeTimeout,

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/netip"
 	"strings"
 
 	"sluice/amqp/transport"
@@ -96,18 +95,23 @@ func (l *listener) auth() *web.Auth {
 	return a
 }
 
-// mayMeasure returns an error if a request may not see the metrics. Metrics name all clients and addresses, so a user who
-// has logged in needs the right to send requests to management.
+// mayMeasure returns an error if a request may not see the metrics. Metrics name all clients and addresses, so a request needs
+// the right to send to management. Without a login, two kinds of request are exempt: local ones, and those at a listener
+// without WebSockets, which exists only for monitoring.
 func (l *listener) mayMeasure(r *http.Request) error {
 	rules := l.server.Policy.Rules()
-	if !l.cfg.AuthenticatePeer {
+	from, local := locate(web.Conn(r), proxied(r) || l.cfg.BehindProxy)
+	user, alias := access.Anonymous, ""
+	if l.cfg.AuthenticatePeer {
+		user, _, _ = r.BasicAuth() // web.Auth has verified it, unless there is a certificate
+	} else {
 		if l.cfg.PolicyVhost != "" && rules.IsTenant(l.cfg.PolicyVhost) {
 			return errTenantMetrics
 		}
-		return websocket.CheckHost(r, l.cfg.WebSocketOrigins)
+		if err := websocket.CheckHost(r, l.cfg.WebSocketOrigins); err != nil || local || !l.cfg.WebSockets {
+			return err
+		}
 	}
-	user, _, _ := r.BasicAuth()
-	alias := ""
 	if l.profile != nil && r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
 		user, alias = l.profile.Identity(*r.TLS), l.profile.LegacyIdentity(*r.TLS)
 	}
@@ -115,19 +119,23 @@ func (l *listener) mayMeasure(r *http.Request) error {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}
-	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	p, d := rules.Admit(policy.Caller{Vhost: host, User: user, Alias: alias, Host: from.Addr().Unmap()}.At(l.cfg))
+	p, d := rules.Admit(policy.Caller{Vhost: host, User: user, Alias: alias, Host: from}.At(l.cfg))
 	switch v := p.Decide(access.Send, address.Management); {
+	case d.Refused == "" && v.Err == nil:
+		return nil
+	case !l.cfg.AuthenticatePeer: // it would be bad advice to give every browser the right to management
+		return errPublicMetrics
 	case d.Refused != "":
 		return errors.New(d.Refused)
-	case v.Err == nil:
-		return nil
 	case p.Tenant != "":
 		return errTenantMetrics
 	default:
 		return fmt.Errorf("user %q may not see metrics; to allow it, add %s to the targets of %s", user, address.Management, v.Rule)
 	}
 }
+
+var errPublicMetrics = errors.New("this port also serves AMQP clients, so the policy applies to /metrics, and does not let this client use $management; " +
+	"scrape a listener that has http: yes and websockets: no")
 
 var errTenantMetrics = errors.New("a tenant may not see metrics, which name the addresses of all tenants")
 

@@ -25,7 +25,7 @@ var (
 
 	errDelegatedAnonymous = amqp.Errorf(amqp.CondUnauthorizedAccess, "put-token does not work through an authServicePlugin; have the client use another SASL mechanism than ANONYMOUS")
 
-	noRights = &access.Rights{By: "no token yet", Sources: new(access.Names), Targets: new(access.Names), ReadOnly: true}
+	noRights = &access.Rights{By: "no token yet", Sources: new(access.Names), Targets: new(access.Names), ReadOnly: "until the client has sent its token"}
 )
 
 // A tokenNode is the $cbs node of one connection. It refuses all other links while a token is required.

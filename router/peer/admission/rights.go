@@ -51,7 +51,7 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 			batch = slices.DeleteFunc(links.Singly(batch), func(d *links.Delivery) bool { return g.impersonates(d) && g.unmasks(r, d) })
 		}
 	}
-	watched := restricted || g.of.Local || g.of.OnRequest != nil
+	watched := restricted || g.of.Rights != nil || g.of.Local || g.of.OnRequest != nil
 	if (g.manages || named) && watched && slices.ContainsFunc(batch, g.requests) {
 		batch = slices.DeleteFunc(links.Singly(batch), func(d *links.Delivery) bool {
 			return g.requests(d) && (restricted && g.diverts(r, d) || g.denies(r, d))
@@ -237,6 +237,9 @@ func (g *guard) denies(r *links.Receiver, d *links.Delivery) bool {
 	}
 	g.of.forbade(address.Management, amqp.Errorf(amqp.CondUnauthorizedAccess, "%s", why), why)
 	if to := g.of.router.Table.Find(address.Address{Class: address.Local, Text: address.ManagementDenied}); to != nil {
+		if d.Complete() && g.of.router.DeniedRequest != nil {
+			g.of.router.DeniedRequest(d.Content.Prefix(nil, int(d.Size())), why)
+		}
 		to.Forward(r, []*links.Delivery{d})
 	} else { // management begins or ends
 		r.Drop(d, messaging.Released)
@@ -256,7 +259,7 @@ func (g *guard) staysHere(r *links.Receiver, d *links.Delivery) bool {
 // forbids tells why the peer may not make a request to management; nothing if it may.
 func (g *guard) forbids(conn *transport.Conn, d *links.Delivery) string {
 	p := g.of.Principal()
-	if !p.Restricted() {
+	if p.Rights == nil && p.Tenant == "" {
 		return ""
 	}
 	changes, closes, routes := true, true, true // what has not arrived yet could be anything
@@ -271,13 +274,22 @@ func (g *guard) forbids(conn *transport.Conn, d *links.Delivery) string {
 		action access.Action
 	}{{changes, access.ChangeRouter}, {closes, access.CloseConnection}, {routes, access.CreateLinkRoute}} {
 		if v := p.Decide(need.action, ""); need.asked && v.Err != nil {
-			return v.Err.Description
+			return g.of.explainDenial(v.Err)
 		}
 	}
 	if routes && !g.of.repliesToItself(conn, d) {
 		return "the reply-to of a request for a link route must be a dynamic address of the same connection"
 	}
 	return ""
+}
+
+// explainDenial returns the text of a refused management request. The client of an edge router would take it to be about its
+// own login.
+func (c *Connection) explainDenial(refusal *amqp.Error) string {
+	if c.peer.Class() != links.EdgeUplink {
+		return refusal.Description
+	}
+	return fmt.Sprintf("router %s applies the rights of the edge router's own login, %.128q: %s", c.router.Identity.ID, c.User, refusal.Description)
 }
 
 // Review applies new rights to the links that there are: those end that the peer could not attach any

@@ -54,6 +54,8 @@ type Router struct {
 	Request func(message []byte) (changes, closes, routes bool)
 	// LocalRequest is called before a management request of a Local connection is forwarded.
 	LocalRequest func(message []byte)
+	// DeniedRequest is called with the reason before a complete request goes to address.ManagementDenied. It may be nil.
+	DeniedRequest func(message []byte, reason string)
 
 	// RefusalLines and ForbiddenLines bound the log lines of refused links and messages, which
 	// cost a peer nothing; nil for no bound.

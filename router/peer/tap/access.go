@@ -109,7 +109,7 @@ func (c *Caller) asDescribed(atEdge bool) access.Principal {
 	if mayChange {
 		return access.Principal{User: c.User}
 	}
-	return access.Principal{User: c.User, Rights: access.Looking()}
+	return access.Principal{User: c.User, Rights: access.ReadOnlyRights("at the caller's own router")}
 }
 
 // inTenant returns source without the tenant prefix, as an edge router of that tenant knows it, and reports whether source

@@ -230,7 +230,7 @@ func TestCertificateFixesIDAndRole(t *testing.T) {
 		m.start("shop")
 		c := m.routers["paris"].Inside().Find(m.connected("paris", "shop")[0])
 		c.Driver.Do(func(*transport.Conn) {
-			if r := c.Handler.Rights; c.Role != config.RoleEdge || r == nil || !r.ReadOnly {
+			if r := c.Handler.Rights; c.Role != config.RoleEdge || r == nil || r.ReadOnly == "" {
 				m.Errorf("role %s, rights %v", c.Role, r)
 			}
 		})

@@ -67,7 +67,8 @@ export default {
 
   render: ({ policies, vhosts, groups, omitted, missing }, page) => [
     h("h1", {}, "Permissions"),
-    h("p", { class: "quiet" }, "Where access rules are enforced, users may do only what their group allows. ", linkTo("guide", "access", "Learn more")),
+    h("p", { class: "quiet" }, "Where access rules are enforced, users may do only what their group allows. ",
+      "From other machines, management is read-only unless the user's group names $management or sets allowManagementChanges. ", linkTo("guide", "access", "Learn more")),
     missingNote(missing),
     h("h2", {}, "Policy"), policyTable.render(policies, page),
     vhosts.length > 0 && [

@@ -27,7 +27,7 @@ func (h handover) kind() handover { return h & (1<<handoverKindBits - 1) }
 const (
 	handoverJob handover = 1 + iota
 	handoverDeadLetter
-	handoverTenantJob // the neighbour must return the job unless it would keep its dead letter in its tenant
+	handoverTenantJob // a tenant's job from or for a router of 0.8, which returns it unless it knows the tenant
 )
 
 // An heir is the part of a Hop that carries one offer of jobs.
@@ -38,9 +38,12 @@ type heir struct {
 	outlet       *Outlet // set by NewHopOutlet
 }
 
-// NewHeir returns a hop for one offer of jobs to the router at the other end of w. With checkTenant, that router takes a job
-// only if it knows the job's tenant. Consecutive offers of a queue have consecutive numbers. The result is nil if the way is not
-// ready, or if the router takes no jobs over.
+// IgnoresTenants returns Peer.IgnoresTenants for the router at the other end of w.
+func (w *Way) IgnoresTenants() bool { return w.peer.IgnoresTenants }
+
+// NewHeir returns a hop for one offer of jobs to the router at the other end of w. The argument checkTenant is only for a router
+// that IgnoresTenants, which then takes a job only if it knows the job's tenant. Consecutive offers of a queue have consecutive
+// numbers. The result is nil if the way is not ready, or if the router takes no jobs over.
 func (w *Way) NewHeir(number int, checkTenant bool) *Hop {
 	if !w.ready() || !w.peer.Sluice || w.peer.isSluiceEdge() {
 		return nil
@@ -110,17 +113,26 @@ func (d *Delivery) appendHandover(out []byte, h *heir) []byte {
 	return encoding.AppendUlong(append(out, keyHandover...), value)
 }
 
-// inheritAttempts gives a single job that has been handed over the attempts that it had at its previous router. Few messages
-// need them, so they are read from the annotation here, and not kept in notes.
-func (d *Delivery) inheritAttempts() {
+// routerNumber returns the value of a router's annotation in a single message, or 0 unless it is a ulong. It is for annotations
+// that few messages need, and that are therefore not kept in notes.
+func (d *Delivery) routerNumber(key string) uint64 {
 	const descriptorBytes, keyPrefixBytes = 3, 2
 	section := d.notes.section.of(d.beginning(d.notes.section.to))
 	if len(section) < descriptorBytes {
-		return
+		return 0
 	}
-	entry, _ := encoding.Lookup(section[descriptorBytes:], keyHandover[keyPrefixBytes:])
+	entry, _ := encoding.Lookup(section[descriptorBytes:], key[keyPrefixBytes:])
 	value, err := entry.Ulong()
-	if err != nil || value>>handoverCrashesShift == 0 {
+	if err != nil {
+		return 0
+	}
+	return value
+}
+
+// inheritAttempts gives a single job that has been handed over the attempts that it had at its previous router.
+func (d *Delivery) inheritAttempts() {
+	value := d.routerNumber(keyHandover)
+	if value>>handoverCrashesShift == 0 {
 		return
 	}
 	h := &d.attempted().history
@@ -132,9 +144,6 @@ func (d *Delivery) inheritAttempts() {
 
 // IsHandedOver reports whether a router that is shutting down asks this router to take the job over.
 func (j Job) IsHandedOver() bool { return j.d.notes.handover != 0 }
-
-// NeedsTenant reports whether this router may take the job over only if it keeps the job's dead letter in its tenant.
-func (j Job) NeedsTenant() bool { return j.d.notes.handover.kind() == handoverTenantJob }
 
 // OfferNumber tells the offer that a handed-over job belongs to from the previous offer of its queue.
 func (j Job) OfferNumber() uint8 { return uint8(j.d.notes.handover >> handoverKindBits) }

@@ -27,6 +27,12 @@ var (
 // extension of the previous release.
 func IsSluice(open *frames.Open) bool { return slices.Contains(open.OfferedCapabilities, CapSure) }
 
+// Is08 reports whether an open frame that CheckRelease accepts comes from a sluice router of 0.8.
+func Is08(open *frames.Open) bool {
+	_, hasProtocol := encoding.Lookup(open.Properties, string(PropProtocol))
+	return IsSluice(open) && !hasProtocol
+}
+
 // CheckRelease returns the error with which to refuse a sluice router that is older than 0.8, and nil for any other peer.
 // Both operators read the error, so it names both routers; self is the ID of this one.
 func CheckRelease(open *frames.Open, self string) *amqp.Error {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"sluice/amqp"
-	"sluice/amqp/amqptest"
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
@@ -29,10 +28,7 @@ func rollingLine(line string) cell {
 		a := o.Addresses[slices.IndexFunc(o.Addresses, func(a config.Address) bool { return a.Prefix == entries })]
 		a.Prefix = journal
 		a.AcceptWhen = config.DefaultAddress().AcceptWhen
-		ofTenants := a
-		ofTenants.Prefix = ""
-		ofTenants.Pattern = "*/" + journal
-		o.Addresses = append(o.Addresses, a, ofTenants)
+		o.Addresses = append(o.Addresses, a)
 	}
 	return c
 }
@@ -202,20 +198,6 @@ func TestInherit_SkipsJobsOfAWaitingSender(t *testing.T) {
 		if len(w.received) > 0 {
 			r.Errorf("the interior router has kept %d jobs", len(w.received))
 		}
-	})
-}
-
-func TestInherit_WarnsOfTheTenant(t *testing.T) {
-	executeWithoutLedger(t, rollingLine("E-A"), func(r *run) {
-		edge := r.near.router
-		r.stopWithJobsElsewhere("acme/"+journal, workerTroubles["hangs"], func() {
-			tenant := r.dial("tenant", site{router: edge, hostname: "acme"}, edgeTenants).begin(0, false, sessionWindow)
-			s := r.senderOn(tenant.attach(amqptest.Sending("tenant", 0, journal)))
-			s.autoClose = true
-			s.send(5)
-		})
-		r.wantLogged(edge, 1, "dead letters could leave", "jobs=5")
-		r.wantOnceInOrder(r.far, "acme/"+journal, 5)
 	})
 }
 

@@ -71,7 +71,6 @@ type rollout struct {
 
 	accepted  []*message // jobs that must be done or become dead letters
 	overtaken bool       // a router has warned of the order
-	strayed   bool       // a router has warned of the tenant
 	load      rollingLoad
 }
 
@@ -283,7 +282,6 @@ func (o *rollout) checkLog(id string) {
 	}
 	for _, line := range o.mesh.Router(id).Inside().Logs.Recent(100) {
 		o.overtaken = o.overtaken || strings.Contains(line.Text, "can overtake")
-		o.strayed = o.strayed || strings.Contains(line.Text, "dead letters could leave")
 		if strings.Contains(line.Text, "jobs are lost") && !alone {
 			o.Errorf("%s: %s", id, line.Text)
 		}
@@ -298,9 +296,10 @@ func (o *rollout) checkJobs() {
 			slow.workers[len(slow.workers)-1].conn.abort()
 		}
 	}
-	for _, address := range []string{queued, imports, entries, tenantQueue, "acme/" + dead} {
+	for _, address := range []string{queued, imports, entries, "acme/" + dead} {
 		o.worker(o.at("A"), address, 100, 0)
 	}
+	o.rejecter(o.at("A"), tenantQueue)
 	outsider := o.worker(o.at("A"), dead, 100, 0)
 	o.eventually(5*time.Minute, func() bool { return !slices.ContainsFunc(o.accepted, isUnfinished) })
 	lost := slices.DeleteFunc(slices.Clone(o.accepted), func(m *message) bool { return !isUnfinished(m) })
@@ -314,8 +313,8 @@ func (o *rollout) checkJobs() {
 		readers = append(readers, o.residents[dead].workers...)
 	}
 	for _, w := range readers {
-		if !o.strayed && slices.ContainsFunc(w.received, func(m *message) bool { return m.sender.name == "tenant" }) {
-			o.Error("dead letters have left their tenant without a warning")
+		if slices.ContainsFunc(w.received, func(m *message) bool { return m.sender.name == "tenant" }) {
+			o.Error("dead letters have left their tenant")
 		}
 	}
 }

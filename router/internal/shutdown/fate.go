@@ -29,7 +29,7 @@ type situation struct {
 	ordered     bool // the queue has singleActive
 	nearest     bool // the queue has the distribution closest
 	deadLetters bool // the queue's jobs are dead letters, and its workers are their readers
-	leaveTenant bool // the jobs belong to a tenant, and no neighbour is known to keep their dead letters there
+	leaveTenant bool // the jobs belong to a tenant, and may go to a neighbour of 0.8 that does not know it
 }
 
 // A share is a part of the jobs.

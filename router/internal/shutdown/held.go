@@ -3,7 +3,6 @@ package shutdown
 import (
 	"time"
 
-	"sluice/amqp/transport"
 	"sluice/links"
 )
 
@@ -16,19 +15,21 @@ const askInterval = 50 * time.Millisecond
 // whether some jobs have no answer yet.
 func (r *rescue) leaveJobs(selects func(*queue) bool) (unanswered bool) {
 	isSelected := func(a links.Address) bool { return r.queues[a] != nil && selects(r.queues[a]) }
-	count := func(a links.Address, sender *transport.Conn, n int) {
-		q := r.queues[a]
-		q.left += n
-		if q.ofTenant || q.address.Control().IsOfTenant(sender) {
-			q.ofTenant = true
-			q.offers.unchecked += n
-		}
-	}
 	repeat := time.Since(r.askedAt) >= askInterval
 	if repeat {
 		r.askedAt = time.Now()
 	}
-	eachSender(r.state, func(s *links.Sender) { unanswered = s.LeaveJobs(isSelected, repeat, count) || unanswered })
+	eachSender(r.state, func(s *links.Sender) {
+		count := func(a links.Address, n int, ofTenant bool) {
+			q := r.queues[a]
+			q.left += n
+			if ofTenant && s.Peer().IgnoresTenants && q.address.Control().Treatment().DeadLetter != "" {
+				q.ofTenant = true
+				q.offers.check.unchecked += n
+			}
+		}
+		unanswered = s.LeaveJobs(isSelected, repeat, count) || unanswered
+	})
 	return unanswered
 }
 

@@ -148,7 +148,7 @@ func (r *rescue) observe(a *forward.Address, now time.Time) (*queue, situation) 
 		ordered:      rule.SingleActive,
 		nearest:      rule.Distribution == forward.Closest,
 		deadLetters:  jobs.DeadLetter,
-		leaveTenant:  q.ofTenant && (q.unknownTenant || len(r.neighbours) == 0),
+		leaveTenant:  q.offers.check.waived,
 	}
 }
 
@@ -170,12 +170,7 @@ func (r *rescue) reviewOffers(now time.Time) {
 				stalled[p.heir] = true
 			}
 		}
-		// A neighbour that has taken some jobs knows the tenant, and has refused the others for another reason.
-		if o.checked && o.taken == 0 && o.refusals >= max(len(r.neighbours), 1) {
-			q.unknownTenant = true
-			o.checked = false
-			o.refusals = 0
-		}
+		o.waiveCheckIfStuck(len(r.neighbours))
 	}
 	if len(stalled) > 0 && len(r.neighbours) > 1 {
 		r.requeue(func(_ *links.Sender, _ *queue, heir *links.Hop) bool { return stalled[heir] }, keepsNone)
@@ -245,7 +240,7 @@ func (r *rescue) offer(q *queue, s situation, part share) {
 	if s.ordered && s.ownWorker && q.offers.made == 0 && s.stage >= middle && !finishesThem {
 		r.requeue(func(_ *links.Sender, other *queue, heir *links.Hop) bool { return other == q && heir == nil }, keepsNone)
 	}
-	b := batch{queue: q.address, bytes: q.bytes, ordered: s.ordered, checkTenant: q.ofTenant && !s.leaveTenant}
+	b := batch{queue: q.address, bytes: q.bytes, ordered: s.ordered, ofTenant: q.ofTenant}
 	if part == excess {
 		b.keep = q.keptQueued()
 		b.isExcess = true

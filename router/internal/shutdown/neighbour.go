@@ -31,6 +31,8 @@ type neighbour struct {
 	window   int64   // limits the unanswered bytes
 	rate     float64 // bytes per second; 0 while the answers are prompt
 
+	ignoresTenants bool // it runs 0.8 (tenant_check.go)
+
 	// As of the latest poll.
 	limit      int64     // for the unanswered bytes
 	spare      int64     // the bytes that its line can carry in time, besides the unanswered ones
@@ -46,7 +48,7 @@ func updateNeighbours(known []*neighbour, ways []*links.Way) []*neighbour {
 	slices.SortStableFunc(ways, func(a, b *links.Way) int { return cmp.Compare(a.Conn.RTT(), b.Conn.RTT()) })
 	for _, w := range ways {
 		if !slices.ContainsFunc(known, func(n *neighbour) bool { return n.way == w }) {
-			known = append(known, &neighbour{way: w, window: firstWindow})
+			known = append(known, &neighbour{way: w, window: firstWindow, ignoresTenants: w.IgnoresTenants()})
 		}
 	}
 	return known

@@ -31,7 +31,7 @@ const (
 type offer struct {
 	to      *neighbour
 	heir    *links.Hop
-	checked bool // the neighbour checks the tenant
+	checked bool // the neighbour runs 0.8, and checks the tenant
 	extra   bool // it relieves a slow neighbour, so its refusal does not end a turn
 	turn    int  // in which it was made
 
@@ -57,11 +57,9 @@ type offers struct {
 	// refusedExtra lists the neighbours that have refused to relieve a slow one.
 	refusedExtra []*neighbour
 	resumeAt     time.Time
-	checked      bool // the latest answered offer asked for a check of the tenant
 
 	taken int // jobs, in all answered offers
-	// unchecked is the number of jobs that a neighbour has taken without checking their tenant.
-	unchecked int
+	check tenantCheck
 }
 
 // review ends the pending offers that have been answered. An offer is stalled if its neighbour has been silent for patience.
@@ -95,11 +93,8 @@ func (p *offer) poll(now time.Time, patience time.Duration) (taken int, answered
 }
 
 func (o *offers) count(p *offer, taken int) {
-	o.checked = p.checked
 	o.taken += taken
-	if !p.checked {
-		o.unchecked += taken
-	}
+	o.check.count(p, taken)
 }
 
 // turnAfter chooses the neighbour and the time for the offer that follows p.
@@ -149,12 +144,12 @@ func (o *offers) gone() int {
 
 // A batch describes the jobs that a queue can offer.
 type batch struct {
-	queue       *forward.Address
-	keep        int // the first so many jobs stay in the queue
-	isExcess    bool
-	bytes       int64 // of the queue's unfinished jobs
-	ordered     bool
-	checkTenant bool // the neighbour takes a job only if it knows the job's tenant
+	queue    *forward.Address
+	keep     int // the first so many jobs stay in the queue
+	isExcess bool
+	bytes    int64 // of the queue's unfinished jobs
+	ordered  bool
+	ofTenant bool // their dead letters must stay in a tenant
 }
 
 // needsRelief reports whether the queue should use the next neighbour besides n. That reorders its jobs, so an ordered queue does
@@ -205,7 +200,8 @@ func (o *offers) pendingAt(n *neighbour) (count int, isSpaced bool) {
 
 // send makes an offer to n. It reports false if the connection has ended, or the queue has no job to offer.
 func (o *offers) send(b batch, n *neighbour, extra, probes bool) bool {
-	heir := n.way.NewHeir(o.made, b.checkTenant)
+	checked := b.ofTenant && n.ignoresTenants && !o.check.waived
+	heir := n.way.NewHeir(o.made, checked)
 	if heir == nil {
 		return false
 	}
@@ -220,7 +216,7 @@ func (o *offers) send(b batch, n *neighbour, extra, probes bool) bool {
 	now := time.Now()
 	jobBytes := max(bytes/int64(sent), 1)
 	o.pending = append(o.pending, &offer{
-		to: n, heir: heir, checked: b.checkTenant, extra: extra, turn: o.turn,
+		to: n, heir: heir, checked: checked, extra: extra, turn: o.turn,
 		sent: sent, jobBytes: jobBytes, answeredBefore: n.answered, madeAt: now, progressAt: now,
 	})
 	o.made++

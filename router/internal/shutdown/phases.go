@@ -159,6 +159,7 @@ func (s *shutdown) handOver() {
 // disconnect ends all remaining connections. The connections on which the peer receives end first, unless their role is
 // inter-router, so that their unsettled messages get an outcome that can still be sent to the other peers.
 func (s *shutdown) disconnect() {
+	eachSender(s.State, (*links.Sender).StateTenants)
 	s.report()
 	for _, c := range s.State.All() {
 		if c.Role != config.RoleInterRouter && s.look(c).receives() {

@@ -33,7 +33,6 @@ type queue struct {
 	offeredAll    bool // the latest offer was part of handing over the whole backlog
 	passesBacklog bool
 	ofTenant      bool // some queued job has belonged to a tenant
-	unknownTenant bool // all neighbours have refused jobs with a check of their tenant
 
 	// As of the latest poll.
 	queued     int

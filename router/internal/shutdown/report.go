@@ -59,14 +59,14 @@ func (r *rescue) logSaved(log *zerolog.Logger) {
 			ordered[name] += q.offers.taken
 		}
 		if q.ofTenant {
-			outsideTenant[name] += q.offers.unchecked
+			outsideTenant[name] += q.offers.check.unchecked
 		}
 	}
 	logCounts(log.Info, "jobs", taken, "unfinished jobs were handed over to a neighbouring router")
 	logCounts(log.Info, "jobs", left, "other routers were asked to keep the unfinished jobs that they had received")
 	logCounts(log.Warn, "jobs", ordered, "jobs of a singleActive queue were handed over, and later jobs can overtake them")
 	logCounts(log.Warn, "jobs", outsideTenant,
-		"jobs of a tenant were handed over to a router that may not know the tenant, so their dead letters could leave it")
+		"jobs of a tenant were handed over to a router of 0.8 that may not know the tenant, so their dead letters could leave it")
 	logCounts(log.Warn, "jobs", setAside, "unfinished jobs were set aside as dead letters with the reason shutdown")
 }
 

@@ -1,0 +1,362 @@
+package guarantees
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/amqptest"
+	"sluice/amqp/encoding"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
+)
+
+// tenantLine is a line whose routers have the same queues under every prefix. Only the router knows has a listener for tenants.
+func tenantLine(line, knows string, edits ...func(*config.Config)) cell {
+	c := loggedLine(line)
+	logs := c.path.configure
+	c.path.configure = func(o *bubble.Options) {
+		logs(o)
+		queue := func(name, deadLetters string) config.Address {
+			a := config.DefaultAddress()
+			a.Pattern, a.WorkQueue, a.Retry, a.DeadLetterAddress = "#/"+name, true, 5*time.Minute, deadLetters
+			return a
+		}
+		plain, ordered := queue("q", dead), queue(entries, dead)
+		plain.AcceptWhen, ordered.AcceptWhen, ordered.SingleActive = "queued", "queued", true
+		o.Addresses = append(o.Addresses, plain, ordered, queue(journal, dead), queue(dead, lastResort), queue(lastResort, ""))
+		o.Configure = func(c *config.Config) {
+			if c.Router.ID == knows {
+				tenants := c.Listeners[0]
+				tenants.Port, tenants.MultiTenant = string(edgeTenants), true
+				c.Listeners = append(c.Listeners, tenants)
+			}
+			for _, edit := range edits {
+				edit(c)
+			}
+		}
+	}
+	return c
+}
+
+// confineEdges has the edge routers of A log in to the tenant acme.
+func confineEdges(c *config.Config) {
+	for i := range c.Listeners {
+		if l := &c.Listeners[i]; c.Router.ID == "A" && l.Role == config.RoleEdge {
+			l.MultiTenant, l.PolicyVhost = true, "acme"
+		}
+	}
+}
+
+func (r *run) tenantSender(tenant, queue string) *sender {
+	c := r.dial("tenant", site{router: r.near.router, hostname: tenant}, edgeTenants)
+	return r.senderOn(c.begin(0, false, sessionWindow).attach(amqptest.Sending("tenant", 0, queue)))
+}
+
+// sendAsTenant is sendAndLeave for a client of a tenant.
+func (r *run) sendAsTenant(tenant, queue string, n int) {
+	s := r.tenantSender(tenant, queue)
+	s.autoClose = true
+	s.send(n)
+	r.sleep(time.Second)
+}
+
+func (r *run) rejecter(at site, queue string) *worker {
+	w := r.worker(at, queue, 100, 0)
+	w.decide = func() messaging.DeliveryState { return badInput }
+	return w
+}
+
+// wantDeadLettersAt rejects the jobs of a queue at r.far, and checks that n dead letters reach the address.
+func (r *run) wantDeadLettersAt(queue, address string, n int) {
+	r.Helper()
+	r.rejecter(r.far, queue)
+	r.awaitReceived(time.Minute, n, r.worker(r.far, address, 100, 0))
+}
+
+// stopAllButLast stops the routers of the line one after the other.
+func (r *run) stopAllButLast() {
+	r.Helper()
+	for _, router := range r.routers[:len(r.routers)-1] {
+		r.timeShutdown(router)
+		r.wantLogged(router, 0, "at shutdown")
+		r.wantLogged(router, 0, "tenant")
+	}
+}
+
+func TestTenant_TravelsThroughHandovers(t *testing.T) {
+	for i, line := range []string{"A-B", "E-A", "E-A-B-C"} {
+		for j, tenant := range []string{"acme", dead, "q", "ünï:ß x", strings.Repeat("t", 250)} {
+			for k, bytes := range []int{100, 200 << 10} {
+				t.Run(fmt.Sprintf("%s/%.10s/%d", line, tenant, bytes), func(t *testing.T) {
+					slow.Diagonal(t, 3, i, j, k)
+					c := tenantLine(line, line[:1])
+					c.size = size{bytes: bytes}
+					executeWithoutLedger(t, c, func(r *run) {
+						r.sendAsTenant(tenant, "eu/q", 3)
+						r.stopAllButLast()
+						r.wantDeadLettersAt(tenant+"/eu/q", tenant+"/"+dead, 3)
+					})
+				})
+			}
+		}
+	}
+}
+
+// A dot separates words in a pattern, but not a tenant from its addresses.
+func TestTenant_WithADot(t *testing.T) {
+	executeWithoutLedger(t, tenantLine("A-B", "A"), func(r *run) {
+		r.sendAsTenant("acme.eu", "q", 3)
+		r.stopAllButLast()
+		r.wantDeadLettersAt("acme.eu/q", "acme.eu/"+dead, 3)
+	})
+}
+
+// The first router knows the tenant from its configuration, because an operator has sent the jobs.
+func TestTenant_OfAnOperatorsJobs(t *testing.T) {
+	executeWithoutLedger(t, tenantLine("A-B", "A"), func(r *run) {
+		r.sendAndLeave("acme/q", "acme/q", 3)
+		r.stopAllButLast()
+		r.wantDeadLettersAt("acme/q", "acme/"+dead, 3)
+	})
+}
+
+func TestTenant_FirstRouterHasNoDeadLetterAddress(t *testing.T) {
+	c := tenantLine("A-B", "A", func(c *config.Config) {
+		for i := range c.Addresses {
+			if c.Router.ID == "A" {
+				c.Addresses[i].DeadLetterAddress = ""
+			}
+		}
+	})
+	executeWithoutLedger(t, c, func(r *run) {
+		r.sendAsTenant("acme", "q", 3)
+		r.stopAllButLast()
+		r.wantDeadLettersAt("acme/q", "acme/"+dead, 3)
+	})
+}
+
+// A prefix is no tenant, and a client cannot make it one.
+func TestTenant_ClientCannotStateIt(t *testing.T) {
+	executeWithoutLedger(t, tenantLine("A-B", ""), func(r *run) {
+		r.worker(r.near, "acme/"+journal, 1, time.Hour)
+		s := r.readySender(r.near, "acme/"+journal)
+		forged := newTemplate(&messaging.Message{MessageAnnotations: encoding.Map{{Key: amqp.Symbol("x-opt-qd.tenant"), Value: uint64(1)}}}, s.size)
+		forged.bare = forged.length() - newTemplate(nil, s.size).length()
+		s.enqueue(1, forged)
+		r.sleep(time.Second)
+		depth, _ := encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("x-opt-sluice.tenant-depth"), Value: uint64(1)}})
+		s.conn.send(s.session.channel, &frames.Disposition{
+			Role: amqp.RoleSender, First: s.session.nextDelivery - 1, State: messaging.Modified(false, false, depth),
+		})
+		r.sleep(time.Second)
+		s.conn.abort()
+		r.stopAllButLast()
+		r.wantDeadLettersAt("acme/"+journal, dead, 1)
+	})
+}
+
+func TestTenant_TravelsThroughInheritance(t *testing.T) {
+	for i, line := range sortedKeys(inheritLines) {
+		for j, bytes := range []int{100, 200 << 10} {
+			for k, stopsToo := range []bool{false, true} {
+				t.Run(fmt.Sprint(line, "/", bytes, "/", stopsToo), func(t *testing.T) {
+					slow.Diagonal(t, 2, i, j, k)
+					stopping := inheritLines[line]
+					c := tenantLine(line, strings.Split(line, "-")[stopping])
+					c.size = size{bytes: bytes}
+					executeWithoutLedger(t, c, func(r *run) {
+						r.near = site{router: r.routers[stopping]}
+						first := r.near.router
+						r.stopWithJobsElsewhere("acme/"+entries, workerTroubles["hangs"], func() { r.sendAsTenant("acme", entries, 3) })
+						r.wantLogged(first, 0, "tenant")
+						if stopsToo && line == "A-B-C" { // B is the only router that gets the jobs, and it knows no tenant either
+							r.timeShutdown(r.far.router)
+							r.far = site{router: r.routers[1]}
+						}
+						r.wantDeadLettersAt("acme/"+entries, "acme/"+dead, 3)
+					})
+				})
+			}
+		}
+	}
+}
+
+// The dead letters are handed over or inherited, and then fail again.
+func TestTenant_TravelsWithDeadLetters(t *testing.T) {
+	for _, inherited := range []bool{false, true} {
+		executeWithoutLedger(t, tenantLine("A-B-C", "A"), func(r *run) {
+			var reader *worker
+			if inherited {
+				reader = r.worker(r.far, "acme/"+dead, 100, time.Hour)
+			}
+			w := r.rejecter(r.near, "acme/q")
+			r.sleep(propagation)
+			r.sendAsTenant("acme", "q", 3)
+			r.awaitReceived(timeout, 3, w)
+			r.stopAllButLast()
+			if inherited {
+				reader.conn.abort()
+			}
+			r.wantDeadLettersAt("acme/"+dead, "acme/"+lastResort, 3)
+		})
+	}
+}
+
+func TestTenant_ChainOfDeadLetters(t *testing.T) {
+	executeWithoutLedger(t, tenantLine("A-B", "A"), func(r *run) {
+		r.sendAsTenant("acme", "q", 3)
+		r.stopAllButLast()
+		r.rejecter(r.far, "acme/q")
+		r.wantDeadLettersAt("acme/"+dead, "acme/"+lastResort, 3)
+	})
+}
+
+// The second router finds the tenant's reader, although it has no neighbour and does not know the tenant.
+func TestTenant_JobsAreSetAsideInIt(t *testing.T) {
+	executeWithoutLedger(t, tenantLine("A-B", "A"), func(r *run) {
+		r.sendAsTenant("acme", "q", 3)
+		r.stopAllButLast()
+		reader := r.worker(r.far, "acme/"+dead, 100, 0)
+		r.sleep(time.Second)
+		r.timeShutdown(r.far.router)
+		r.awaitReceived(timeout, 3, reader)
+	})
+}
+
+// A worker at B holds the jobs when A stops. B keeps its copies, which become its own when the worker leaves.
+func TestTenant_StaysWithCopiesAtOtherRouters(t *testing.T) {
+	for _, senderWaits := range []bool{false, true} {
+		t.Run(fmt.Sprint("senderWaits=", senderWaits), func(t *testing.T) {
+			executeWithoutLedger(t, tenantLine("A-B-C", "A"), func(r *run) {
+				const queue = "acme/" + journal
+				middle := site{router: r.routers[1]}
+				r.worker(middle, queue, 0, 0)
+				holder := r.worker(middle, queue, 3, time.Hour)
+				r.sleep(propagation)
+				s := r.tenantSender("acme", journal)
+				s.autoClose = !senderWaits
+				s.send(3)
+				r.awaitReceived(timeout, 3, holder)
+				r.timeShutdown(r.near.router)
+				r.sleep(timeout)
+				holder.close()
+				outsider := r.worker(r.far, dead, 100, 0)
+				r.wantDeadLettersAt(queue, "acme/"+dead, 3)
+				r.sleep(timeout)
+				if len(outsider.received) > 0 {
+					r.Errorf("%d dead letters have left their tenant", len(outsider.received))
+				}
+			})
+		})
+	}
+}
+
+// The edge router has logged in to acme. Its own tenant beta is inside acme, and has nothing to do with the mesh's beta.
+func TestTenant_OfAConfinedEdgeRouter(t *testing.T) {
+	for _, queue := range []string{"q", entries} {
+		for _, prefix := range []string{"acme/", "acme/beta/"} {
+			t.Run(prefix+queue, func(t *testing.T) {
+				knows := map[string]string{"acme/beta/": "E"}[prefix]
+				executeWithoutLedger(t, tenantLine("E-A-B", knows, confineEdges), func(r *run) {
+					full := "acme/beta/" + queue
+					w := r.worker(r.far, full, 20, time.Hour)
+					r.sleep(2 * time.Second)
+					r.sendAndLeave("beta/"+queue, "beta/"+queue, 3)
+					r.sleep(time.Second)
+					r.stopAllButLast()
+					w.conn.abort()
+					r.wantDeadLettersAt(full, prefix+dead, 3)
+				})
+			})
+		}
+	}
+}
+
+// The names of the edge router lack the tenant, so it must not take their first segment for one.
+func TestTenant_InheritedByAConfinedEdgeRouter(t *testing.T) {
+	executeWithoutLedger(t, tenantLine("B-A-E", "A", confineEdges), func(r *run) {
+		r.near = site{router: r.routers[1]}
+		w := r.worker(r.far, "eu/"+entries, 20, time.Hour)
+		r.sleep(12 * time.Second)
+		r.sendAsTenant("acme", "eu/"+entries, 3)
+		r.awaitReceived(timeout, 3, w)
+		r.timeShutdown(r.near.router)
+		w.conn.abort()
+		r.wantDeadLettersAt("eu/"+entries, dead, 3)
+	})
+}
+
+func TestTenant_DeadLettersWaitForTheirAddress(t *testing.T) {
+	c := tenantLine("A-B", "A", func(c *config.Config) {
+		if c.Router.ID == "B" {
+			c.Addresses = slices.DeleteFunc(c.Addresses, func(a config.Address) bool { return a.Pattern == "#/"+dead })
+		}
+	})
+	executeWithoutLedger(t, c, func(r *run) {
+		r.sendAsTenant("acme", "q", 3)
+		r.stopAllButLast()
+		r.awaitReceived(timeout, 3, r.rejecter(r.far, "acme/q"))
+		r.sleep(500 * time.Millisecond)
+		r.wantLogged(r.far.router, 1, "wait in their queue", "acme/"+dead)
+		r.sleep(time.Minute)
+		r.unlocked(func() { r.far.router.ReloadWith(config.Address{Pattern: "*/" + dead, WorkQueue: true}) })
+		r.awaitReceived(timeout, 3, r.worker(r.far, "acme/"+dead, 100, 0))
+	})
+}
+
+// joinAs08 connects the edge router to the interior router again, through a proxy that hides from each what 0.8 does not send.
+func (r *run) joinAs08() {
+	hub := r.far.router
+	relay := func(to, from net.Conn) {
+		defer func() { _ = to.Close() }()
+		buffer := make([]byte, 1<<20)
+		for n, err := from.Read(buffer); err == nil; n, err = from.Read(buffer) {
+			b := buffer[:n]
+			for _, key := range []string{"sluice.protocol", "x-opt-qd.tenant", "x-opt-sluice.tenant-depth"} {
+				b = bytes.ReplaceAll(b, []byte(key), []byte(key[:len(key)-1]+"_"))
+			}
+			if _, err := to.Write(b); err != nil {
+				return
+			}
+		}
+	}
+	r.unlocked(func() {
+		r.line[0].Cut()
+		r.near.router.Serve(config.Connector{Role: config.RoleEdge, Cost: 1}, func(edge net.Conn) {
+			if interior, err := hub.DialConn(config.RoleEdge, 0); err == nil {
+				go relay(edge, interior)
+				relay(interior, edge)
+			}
+		})
+	})
+	r.sleep(5 * time.Second)
+}
+
+// Between 0.8 and this release, the request to check the tenant stands for the tenant.
+func TestTenant_HandoverWith08(t *testing.T) {
+	executeWithoutLedger(t, tenantLine("E-A", "E"), func(r *run) {
+		r.joinAs08()
+		r.sendAsTenant("acme", "q", 3)
+		r.stopAllButLast()
+		r.wantDeadLettersAt("acme/q", "acme/"+dead, 3)
+	})
+}
+
+func TestTenant_InheritanceBy08Warns(t *testing.T) {
+	executeWithoutLedger(t, tenantLine("E-A", "E"), func(r *run) {
+		r.joinAs08()
+		edge := r.near.router
+		r.stopWithJobsElsewhere("acme/"+entries, workerTroubles["hangs"], func() { r.sendAsTenant("acme", entries, 5) })
+		r.wantLogged(edge, 1, "dead letters could leave", "jobs=5")
+		r.wantOnceInOrder(r.far, "acme/"+entries, 5)
+	})
+}

@@ -121,3 +121,22 @@ func TestExplainAccess(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainAccessShowsOneGroup(t *testing.T) {
+	cfg, rules := load(t, `
+listener: [{host: 127.0.0.1, port: 5672}]
+policy: {enableVhostPolicy: true}
+vhost:
+- hostname: a.example
+  groups: {apps: {users: ann, remoteHosts: "*", sources: a-apps}, ops: {users: bob, remoteHosts: "*", sources: a-ops}}
+- hostname: b.example
+  groups: {apps: {users: ann, remoteHosts: "*", sources: b-apps}}
+`)
+	for line, want := range map[string]string{"ann --vhost a.example": "a-apps", "bob --vhost a.example": "a-ops", "ann --vhost b.example": "b-apps"} {
+		var out strings.Builder
+		err := explainAccess(commandtest.Parse(t, Check(), "--explain-access "+line), &out, cfg, rules)
+		if got := out.String(); err != nil || strings.Count(got, "may connect") != 1 || !strings.Contains(got, "receive from: "+want+"\n") {
+			t.Errorf("%s: got %v and\n%s\nwant only the group that receives from %s", line, err, got, want)
+		}
+	}
+}

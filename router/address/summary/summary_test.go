@@ -175,3 +175,21 @@ func FuzzReplica(f *testing.F) {
 		}
 	})
 }
+
+// A peer that filtered by the compiled parts alone would withhold the messages of the others.
+func TestReplicaWithRoomForSomeParts(t *testing.T) {
+	p := pair{parts: map[string]*Part{}}
+	p.toggle(keyOf(t, 1, 3000))
+	p.update(false, MaxBytes, MaxBytes, math.MaxInt)
+	for i := 2; i < 200; i++ {
+		p.toggle(keyOf(t, i, 3000))
+	}
+	p.update(false, MaxBytes, MaxBytes, p.replica.pool.Bytes()*150)
+	parts, complete := p.replica.Parts()
+	if len(parts) == 0 || len(parts) == len(p.replica.parts) {
+		t.Fatalf("%d of %d parts are compiled, want some", len(parts), len(p.replica.parts))
+	}
+	if complete {
+		t.Error("the summary counts as complete")
+	}
+}

@@ -31,15 +31,34 @@ func (p *plan) calm() bool {
 	return !p.paired() && (p.inEvenRound() || p.random("calm").IntN(10) == 0)
 }
 
-// isOnLineOf reports whether the seed is on the line of a feature or kind. Only "tight" has the first line, so everything else
-// meets both the small limits and the default ones.
-func (p *plan) isOnLineOf(name string) bool {
-	rotation := 0
-	if name != "tight" {
-		round := plan{seed: p.seed / roundSeeds}
-		rotation = 1 + round.random("line of "+name).IntN(planePoints-1)
+// lineOf returns the rotation of firstLine that a feature or kind has in this round. Only "tight" has the first line, so
+// everything else meets both the small limits and the default ones. Waypoints have a line to themselves too.
+func (p *plan) lineOf(name string) int {
+	if name == "tight" {
+		return 0
 	}
+	round := plan{seed: p.seed / roundSeeds}
+	rotation := 1 + round.random("line of "+name).IntN(planePoints-1)
+	if name != waypointKind.name && rotation == p.lineOf(waypointKind.name) {
+		return 1 + rotation%(planePoints-1)
+	}
+	return rotation
+}
+
+func (p *plan) isOnLine(rotation int) bool {
 	return slices.Contains(firstLine, (int(p.seed%roundSeeds)+rotation)%planePoints)
+}
+
+// isOnLineOf reports whether the seed is on the line of a feature or kind.
+//
+// Link routes cannot share the one broker with a waypoint, so they keep off its line. They take the rest of two lines that cross
+// it at different points. Any other line then meets at least one of the two outside the waypoints' line.
+func (p *plan) isOnLineOf(name string) bool {
+	if name != linkRouteKind.name {
+		return p.isOnLine(p.lineOf(name))
+	}
+	waypoints := p.lineOf(waypointKind.name)
+	return !p.isOnLine(waypoints) && (p.isOnLine(waypoints+1) || p.isOnLine(waypoints+2))
 }
 
 // draws reports whether the seed has a feature. A common feature is also drawn beside its line, to keep its share of the runs.
@@ -52,7 +71,7 @@ func (p *plan) draws(f feature) bool {
 	return p.isOnLineOf(f.name) || f.name != "tight" && onLine+chance.IntN(100-onLine) < f.percent
 }
 
-// ingredients names the features and the kinds of a plan. It leaves out link routes, which yield the one broker to a waypoint.
+// ingredients names the features and the kinds of a plan.
 func (p *plan) ingredients() (names []string) {
 	for _, f := range p.features() {
 		if *f.on {
@@ -60,7 +79,7 @@ func (p *plan) ingredients() (names []string) {
 		}
 	}
 	for _, k := range p.kinds {
-		if slices.Contains(kinds, k) && k != linkRouteKind {
+		if slices.Contains(kinds, k) {
 			names = append(names, k.name)
 		}
 	}
@@ -77,7 +96,10 @@ func TestMixedPairsMeetInOneRound(t *testing.T) {
 	}
 	all := append(everything.ingredients(), "default limits")
 	for _, first := range []uint64{0, 2 * roundSeeds} {
-		met := map[[2]string]bool{{"tight", "default limits"}: true, {"default limits", "tight"}: true}
+		met := map[[2]string]bool{}
+		for a, b := range map[string]string{"tight": "default limits", waypointKind.name: linkRouteKind.name} { // mutually exclusive
+			met[[2]string{a, b}], met[[2]string{b, a}] = true, true
+		}
 		for seed := first; seed < first+roundSeeds; seed++ {
 			p, _ := drawPlan(seed, "", "")
 			names := p.ingredients()

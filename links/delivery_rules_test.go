@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
 )
 
 // A pause frees a stream link only if no streamed message occupies it.
@@ -153,5 +154,20 @@ func TestReceiver_LimitedCredit(t *testing.T) {
 		if c.change(r); r.limitedCredit() != c.want {
 			t.Errorf("%s: got %d, want %d", name, r.limitedCredit(), c.want)
 		}
+	}
+}
+
+// A job that would not become a dead letter, here because a reload has removed the dead-letter address, stays with its worker.
+func TestSender_RecallsOnlyJobsThatBecomeDeadLetters(t *testing.T) {
+	c := sentCopy()
+	markJob(c)
+	markSettled(c)
+	c.keep, c.outlet.to = KeepForRefusal, deadLetterQueue{}
+	s := c.to
+	s.ep = transport.NewConn(transport.Config{}, nil, nil).Loopback(new(Receiver), "worker", nil)
+	s.queue = []item{{c: c}}
+	s.RecallJobs(func(Address) bool { return true }, func(Address) { t.Error("the job was recalled") })
+	if len(s.taken) != 1 {
+		t.Error("the job has left the worker's link")
 	}
 }

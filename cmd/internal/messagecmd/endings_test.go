@@ -81,7 +81,7 @@ func TestBodyFromAPipe(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer r.Close()
+	t.Cleanup(func() { _ = r.Close() })
 	_, err = w.WriteString("piped")
 	if err := errors.Join(err, w.Close()); err != nil {
 		t.Fatal(err)

@@ -28,7 +28,8 @@ type Peer struct {
 	TLS   *tls.ConnectionState // nil when not encrypted
 	Began time.Time            // the TLS handshake
 
-	Proxied bool // an HTTP proxy has forwarded the connection
+	Proxied bool   // an HTTP proxy has forwarded the connection
+	Origin  string // of the web page that has opened a WebSocket; see websocket.ForeignOrigin
 
 	running *sync.WaitGroup // of the Listener that has accepted it
 }

@@ -81,7 +81,7 @@ func TestReloadClosesOutdated(t *testing.T) {
 		"another profile": {[]string{"uidFormat", on, "DIR/crl", "DIR/newer", ": tls", ": next"}, true},
 		"allowMissingCrl": {[]string{"uidFormat", "allowMissingCrl: yes, " + on}, true},
 		"same content":    {[]string{"uidFormat", on, "DIR/crl", "DIR/copy"}, false},
-		"turned off":      {[]string{"uidFormat", off, "DIR/crl", "DIR/newer"}, false},
+		"turned off":      {[]string{"uidFormat", off, "DIR/ca", "DIR/more"}, false},
 	} {
 		for how, change := range succession {
 			t.Run(name+"/"+how, func(t *testing.T) {

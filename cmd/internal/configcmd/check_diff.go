@@ -82,7 +82,7 @@ func disconnects(ctx context.Context, a *command.Agents, running, cfg *config.Co
 }
 
 func affectsLogins(c config.Change) bool {
-	return slices.Contains([]string{"policy", "vhost", "listener"}, c.Section)
+	return slices.Contains([]string{"policy", "vhost", "listener", "sslProfile"}, c.Section)
 }
 
 // diffReport is what check --diff prints as an object.

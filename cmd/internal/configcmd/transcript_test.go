@@ -125,8 +125,8 @@ connector: {host: h, sslProfile: a, websocket: true, websocketPath: /amqp, tunne
 	}
 }
 
-func TestOnlyPoliciesAndListenersAffectLogins(t *testing.T) {
-	for section, want := range map[string]bool{"policy": true, "vhost": true, "listener": true, "address": false, "connector": false} {
+func TestSectionsThatAffectLogins(t *testing.T) {
+	for section, want := range map[string]bool{"policy": true, "vhost": true, "listener": true, "sslProfile": true, "address": false, "connector": false} {
 		if got := affectsLogins(config.Change{Section: section}); got != want {
 			t.Errorf("%s: got %v", section, got)
 		}

@@ -13,8 +13,8 @@ var (
 	// ErrMeshUserRemoved and ErrMeshPassword end the connections of a mesh's user.
 	ErrMeshUserRemoved = amqp.Errorf(amqp.CondUnauthorizedAccess, "the user is no longer in the mesh's configuration")
 	ErrMeshPassword    = amqp.Errorf(amqp.CondUnauthorizedAccess, "the user's password has changed")
-	// ErrNoMeshClients ends the connections of a mesh's user when their listener no longer has meshClients.
-	ErrNoMeshClients = amqp.Errorf(amqp.CondUnauthorizedAccess, "the listener no longer has meshClients")
+	// errNoMeshClients ends the connections of a mesh's user when their listener no longer has meshClients.
+	errNoMeshClients = amqp.Errorf(amqp.CondUnauthorizedAccess, "the listener no longer has meshClients")
 )
 
 // MeshUsers are the users of one version of a mesh's configuration. They do not change.

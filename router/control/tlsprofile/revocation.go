@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -44,9 +45,11 @@ func (r *revocation) check(chain []*x509.Certificate, now time.Time) error {
 	return unknown
 }
 
+var errRevoked = errors.New("has been revoked")
+
 func checkListed(lists []*crl, c *x509.Certificate) error {
 	if slices.ContainsFunc(lists, func(l *crl) bool { return l.lists(c) }) {
-		return fmt.Errorf("the certificate of %s has been revoked", c.Subject)
+		return fmt.Errorf("the certificate of %s %w", c.Subject, errRevoked)
 	}
 	return nil
 }

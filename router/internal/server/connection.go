@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -59,19 +60,24 @@ type connection struct {
 	onContainer func(*containers.Container) // called at the open of a route container
 	pooled      bool                        // an additional connection of a connector
 
-	policyVhost string         // of the listener or connector
-	from        netip.Addr     // of the peer; not valid for a connector
-	nearby      bool           // the peer is on this machine
-	tenants     bool           // each vhost has addresses of its own
-	acceptedBy  *listener      // nil for a connector
-	peerIDs     access.PeerIDs // the setting peerIds at the time when the connection was made
+	policyVhost string                   // of the listener or connector
+	from        netip.Addr               // of the peer; not valid for a connector
+	at          netip.AddrPort           // the router's end of the socket; not valid for a connector
+	forwarded   bool                     // a load balancer has reported a peer that is not at a loopback address
+	origin      string                   // see listen.Peer.Origin
+	nearby      bool                     // the peer is on this machine
+	tenants     bool                     // each vhost has addresses of its own
+	acceptedBy  *listener                // nil for a connector
+	heir        atomic.Pointer[listener] // see current; nil until acceptedBy has been replaced
+	peerIDs     access.PeerIDs           // the setting peerIds at the time when the connection was made
 	guest       *policy.Guest
 	looks       bool // it is "sluice stat", and has only used management; guarded by the connection's lock
 
 	onReserve bool // it is a client with a reserved file descriptor
 
 	// Guarded by the connection's lock.
-	endRecorded bool // the refusal that ends the connection is in the record already
+	endRecorded bool        // the refusal that ends the connection is in the record already
+	dismissal   *amqp.Error // the connection is about to be closed with this error
 }
 
 // onlooker is the container label of "sluice stat". While such a connection only uses management, it is logged at debug
@@ -125,6 +131,7 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 	c.peerIDs = l.cfg.PeerIDs
 	c.Profile = l.profile
 	c.acceptedBy = l
+	c.origin = peer.Origin
 	c.onContainer = func(b *containers.Container) { s.brokerUp(new(pool.Pool), b, nil) }
 	c.whereabouts(peer.Conn, peer.Proxied || l.cfg.BehindProxy)
 	if c.Role == config.RoleNormal {
@@ -349,10 +356,10 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 			c.endRecorded = true
 			return errNoDescriptors
 		}
-		if refusal := c.checkUser(); refusal != nil {
+		c.login.Opened(h.Mechanism, func() { s.tokenDeadline(c) })
+		if refusal := s.recheckLogin(c, conn); refusal != nil {
 			return refusal
 		}
-		c.login.Opened(h.Mechanism, func() { s.tokenDeadline(c) })
 		if c.login.NeedsToken() && slices.Contains(open.DesiredCapabilities, qd.CapAuthz) {
 			conn.Abandon(errDelegatedAnonymous) // the asking router would take any open for approval, even before a close
 			return errDelegatedAnonymous
@@ -428,8 +435,6 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 		why := "the router is shutting down"
 		if c.Connector != nil && s.Ready() {
 			why = "the connector was deleted by management"
-		} else if s.Ready() {
-			why = "the listener was changed or deleted"
 		}
 		c.Driver.Close(amqp.Errorf(amqp.CondConnectionForced, "%s", why))
 	})

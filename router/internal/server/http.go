@@ -21,7 +21,7 @@ import (
 )
 
 // serveHTTP serves health checks, metrics, files and WebSockets. It returns when ctx is done and the WebSocket connections
-// have ended.
+// have ended, which outlive their listener like all other AMQP connections.
 func (l *listener) serveHTTP(ctx context.Context) {
 	o := l.server.Web
 	o.Healthz = l.cfg.Healthz
@@ -36,7 +36,7 @@ func (l *listener) serveHTTP(ctx context.Context) {
 		o.Metrics = nil
 	}
 	if l.cfg.WebSockets {
-		o.AMQP = func(w http.ResponseWriter, r *http.Request) { l.webSocket(ctx, w, r) }
+		o.AMQP = func(w http.ResponseWriter, r *http.Request) { l.webSocket(l.server.lifetime, w, r) }
 	}
 	log := l.Log.Sample(l.Throttle("HTTP connection failed"))
 	_ = web.Serve(ctx, l.queue, l.dropOutdated(l.guard(web.Handler(o))), log)
@@ -53,11 +53,12 @@ func (l *listener) guard(next http.Handler) http.Handler {
 	})
 }
 
-// dropOutdated applies closeOutdated and the mesh's CRL to HTTP keep-alive connections, whose client certificate may have
+// dropOutdated applies closeOutdated and the CRLs to HTTP keep-alive connections, whose client certificate may have
 // been revoked. HTTP clients repeat the request on a new connection.
 func (l *listener) dropOutdated(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if (r.TLS != nil && l.profile != nil && l.profile.Outdated(web.HandshakeStart(r))) || l.server.checkRevoked(r.TLS) != nil {
+		if r.TLS != nil && l.profile != nil && (l.profile.Outdated(web.HandshakeStart(r)) || l.server.checkRevoked(r.TLS) != nil ||
+			l.profile.Revocations().Check(r.TLS.PeerCertificates, false) != nil) {
 			panic(http.ErrAbortHandler)
 		}
 		next.ServeHTTP(w, r)
@@ -159,7 +160,7 @@ func (l *listener) webSocket(ctx context.Context, w http.ResponseWriter, r *http
 		return
 	}
 	l.webSockets.Add(1)
-	l.server.serveAccepted(ctx, l, listen.Peer{Conn: c, TLS: r.TLS, Began: web.HandshakeStart(r), Proxied: proxied(r)}, func() {
+	l.server.serveAccepted(ctx, l, listen.Peer{Conn: c, TLS: r.TLS, Began: web.HandshakeStart(r), Proxied: proxied(r), Origin: websocket.ForeignOrigin(r)}, func() {
 		c.Finish()
 		l.webSockets.Done()
 	})

@@ -72,7 +72,7 @@ func Accept(w http.ResponseWriter, r *http.Request, o Options) (*Conn, error) {
 		http.Error(w, "the request has more than one Origin header", http.StatusBadRequest)
 		return nil, errRefused
 	}
-	if origin := r.Header.Get("Origin"); !welcome(r, origin, o.Origins) {
+	if origin := ForeignOrigin(r); !AllowsOrigin(origin, o.Origins) {
 		err := &OriginError{origin, r.Host}
 		http.Error(w, err.Error(), http.StatusForbidden)
 		return nil, err
@@ -90,17 +90,23 @@ func Accept(w http.ResponseWriter, r *http.Request, o Options) (*Conn, error) {
 	return newConn(h.conn, h.early), nil
 }
 
-// welcome tells whether a request may come from its origin; one without an origin
-// comes from no web page.
-func welcome(r *http.Request, origin string, patterns []string) bool {
+// ForeignOrigin returns the origin of the web page that has made a request, unless the page is from the requested host. A
+// request without an origin comes from no web page.
+func ForeignOrigin(r *http.Request) string {
+	origin := r.Header.Get("Origin")
+	if u, err := url.Parse(origin); err == nil && u.Host != "" && !rebound(r) && strings.EqualFold(u.Host, r.Host) {
+		return ""
+	}
+	return origin
+}
+
+// AllowsOrigin reports whether the patterns of Options.Origins admit a result of ForeignOrigin.
+func AllowsOrigin(origin string, patterns []string) bool {
 	if origin == "" || slices.Contains(patterns, "*") {
 		return true
 	}
 	u, err := url.Parse(origin)
-	if err != nil || u.Host == "" {
-		return false
-	}
-	return allowed(origin, patterns) || !rebound(r) && strings.EqualFold(u.Host, r.Host)
+	return err == nil && u.Host != "" && allowed(origin, patterns)
 }
 
 // CheckHost returns an error if a request that came to a loopback address was for a host name that anybody may have registered, and

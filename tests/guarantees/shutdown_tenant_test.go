@@ -167,25 +167,23 @@ func TestTenant_ClientCannotStateIt(t *testing.T) {
 func TestTenant_TravelsThroughInheritance(t *testing.T) {
 	for i, line := range sortedKeys(inheritLines) {
 		for j, bytes := range []int{100, 200 << 10} {
-			for k, stopsToo := range []bool{false, true} {
-				t.Run(fmt.Sprint(line, "/", bytes, "/", stopsToo), func(t *testing.T) {
-					slow.Diagonal(t, 2, i, j, k)
-					stopping := inheritLines[line]
-					c := tenantLine(line, strings.Split(line, "-")[stopping])
-					c.size = size{bytes: bytes}
-					executeWithoutLedger(t, c, func(r *run) {
-						r.near = site{router: r.routers[stopping]}
-						first := r.near.router
-						r.stopWithJobsElsewhere("acme/"+entries, workerTroubles["hangs"], func() { r.sendAsTenant("acme", entries, 3) })
-						r.wantLogged(first, 0, "tenant")
-						if stopsToo && line == "A-B-C" { // B is the only router that gets the jobs, and it knows no tenant either
-							r.timeShutdown(r.far.router)
-							r.far = site{router: r.routers[1]}
-						}
-						r.wantDeadLettersAt("acme/"+entries, "acme/"+dead, 3)
-					})
+			t.Run(fmt.Sprint(line, "/", bytes), func(t *testing.T) {
+				slow.Diagonal(t, 2, i, j)
+				stopping := inheritLines[line]
+				c := tenantLine(line, strings.Split(line, "-")[stopping])
+				c.size = size{bytes: bytes}
+				executeWithoutLedger(t, c, func(r *run) {
+					r.near = site{router: r.routers[stopping]}
+					first := r.near.router
+					r.stopWithJobsElsewhere("acme/"+entries, workerTroubles["hangs"], func() { r.sendAsTenant("acme", entries, 3) })
+					r.wantLogged(first, 0, "tenant")
+					if line == "A-B-C" { // C hands the inherited jobs over to B
+						r.timeShutdown(r.far.router)
+						r.far = site{router: r.routers[1]}
+					}
+					r.wantDeadLettersAt("acme/"+entries, "acme/"+dead, 3)
 				})
-			}
+			})
 		}
 	}
 }
@@ -232,13 +230,14 @@ func TestTenant_JobsAreSetAsideInIt(t *testing.T) {
 	})
 }
 
-// A worker at B holds the jobs when A stops. B keeps its copies, which become its own when the worker leaves.
+// A worker at C holds the jobs when A stops. C keeps its copies, which become its own when the worker leaves. It does so for the
+// jobs of a waiting sender only if A is its neighbour.
 func TestTenant_StaysWithCopiesAtOtherRouters(t *testing.T) {
-	for _, senderWaits := range []bool{false, true} {
-		t.Run(fmt.Sprint("senderWaits=", senderWaits), func(t *testing.T) {
-			executeWithoutLedger(t, tenantLine("A-B-C", "A"), func(r *run) {
+	for line, senderWaits := range map[string]bool{"A-B-C-D": false, "A-C-D": true} {
+		t.Run(line, func(t *testing.T) {
+			executeWithoutLedger(t, tenantLine(line, "A"), func(r *run) {
 				const queue = "acme/" + journal
-				middle := site{router: r.routers[1]}
+				middle := site{router: r.routers[len(r.routers)-2]}
 				r.worker(middle, queue, 0, 0)
 				holder := r.worker(middle, queue, 3, time.Hour)
 				r.sleep(propagation)

@@ -26,6 +26,7 @@ func TestWindows(t *testing.T) {
 		wantText(t, p.run(t, built("runcmd.test.exe"), "-test.v"), "--- PASS: TestServiceStopsOnceAtShutdown")
 	})
 	t.Run("hints", p.testHints)
+	t.Run("another user's folder", p.testForeignFolder)
 	t.Run("CA", p.testCA)
 	t.Run("service", p.testService)
 }
@@ -44,6 +45,23 @@ func (p *pc) testHints(t *testing.T) {
 			t.Errorf("sluice %s has succeeded", line)
 		}
 		wantText(t, out, want)
+	}
+}
+
+// Wine presents a directory of another Unix user as the folder of another account.
+func (p *pc) testForeignFolder(t *testing.T) {
+	const folder, site = `C:\prepared`, `C:\prepared\site`
+	p.run(t, sluiceExe, "mesh", "init", "office", "--address", "127.0.0.1:6671", "--dir", site)
+	must(t, os.Chown(p.path(folder), 65534, -1))
+	for _, line := range []string{
+		`check ` + site + `\sluice.conf`, `run -c ` + site + `\sluice.conf`, `mesh invite shop --edge --dir ` + site,
+		`mesh init other --address 127.0.0.1:6671 --dir ` + folder + `\new`,
+	} {
+		out, err := p.try(append([]string{sluiceExe}, strings.Fields(line)...)...)
+		if err == nil {
+			t.Errorf("sluice %s has succeeded", line)
+		}
+		wantText(t, out, "the folder "+folder+" belongs to ")
 	}
 }
 

@@ -26,12 +26,14 @@ func TestUpgradeRemediesLoad(t *testing.T) {
 		{"capabilities", broker + "address: {prefix: q, waypoint: true}\nautoLink: {address: q, direction: out, connection: broker, %s}"},
 		{"direction", broker + "linkRoute: {prefix: q, connection: broker, %s}"},
 		{"allowUserIdProxy allowManagementChanges allowSharedSubscriptions sourcePattern", policy + "vhost: {hostname: v, groups: {g: {users: u, remoteHosts: '*', %s}}}"},
-		{"tenant", policy + "listener: {multiTenant: true}\nvhost: {hostname: v, %s}"},
+		{"tenant", policy + "listener: {host: localhost, multiTenant: true}\nvhost: {hostname: v, %s}"},
 		{"enableVhostPolicy", "vhost: {hostname: v}\npolicy: {%s}"},
 		{"timestampFormat managementFileAccess shutdownTimeoutSeconds", "router: {mode: interior, id: A, %s}"},
 		{"helloMaxAgeSeconds", "router: {mode: edge, id: E, %s}"},
-		{"initialCredit localTransactions idleTimeoutSeconds", "listener: {%s}"},
-		{"role", "router: {mode: interior, id: A}\nlistener: {%s}"},
+		{"initialCredit localTransactions idleTimeoutSeconds", "listener: {host: localhost, %s}"},
+		{"authenticatePeer requireSsl allowInsecure", "sslProfile: {name: tls, certFile: c}\nlistener: {sslProfile: tls, saslUsersFile: users, %s}"},
+		{"websockets", "listener: {http: yes, %s}"},
+		{"role", "router: {mode: interior, id: A}\nlistener: {host: localhost, %s}"},
 		{"protocols ciphers", "sslProfile: {name: tls, %s}"},
 	} {
 		for attribute := range strings.FieldsSeq(d.attributes) {

@@ -90,7 +90,7 @@ func TestConfinedSitesShareNoSubscriptions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		policy := "vhost:" + strings.SplitAfter(string(text), "\nvhost:")[1]
+		policy := "policy: {enableVhostPolicy: true}\nvhost:" + strings.SplitAfter(string(text), "\nvhost:")[1]
 		policy, _, _ = strings.Cut(policy, "\nuser:")
 		c, problems := config.LoadText("policy.yaml", policy, config.Options{ID: "office"})
 		if c == nil {

@@ -47,7 +47,7 @@ func TestProblems_DriftOfOtherSettings(t *testing.T) {
 
 		{"enabled", base, "", false, "enableVhostPolicy of the policy section is yes at router A, but no at router B"},
 		{"an edge router's own policy", "", base, true, ""},
-		{"vhosts without effect", vhost("v", "g", ""), "", false, ""},
+		{"vhosts without effect", "policy {\nenableVhostPolicy: no\n}\n" + vhost("v", "g", ""), "", false, ""},
 		{"vhost", base + vhost("w", "g", ""), base, false, `vhost "w" exists at router A, but not at router B`},
 		{"users", base, enabled + vhost("v", "g", "users: ann"), false, `group "g" of vhost "v" differs between router A and router B in users`},
 		{"right", base, enabled + vhost("v", "g", "users: bob, ann\nallowTap: yes"), false, `allowTap of group "g" of vhost "v" is no at router A, but yes`},
@@ -62,7 +62,7 @@ func TestProblems_DriftOfOtherSettings(t *testing.T) {
 func checkDrift(t *testing.T, textA, textB string, edge bool, want string) {
 	configs := map[string]config.Config{}
 	configure := func(c *config.Config, text string) *config.Config {
-		given := loadConfig(t, text+"listener {\n}\n")
+		given := loadConfig(t, text+"listener {\nhost: localhost\n}\n")
 		c.Addresses, c.LinkRoutes, c.Policy, c.Vhosts = given.Addresses, given.LinkRoutes, given.Policy, given.Vhosts
 		configs[c.Router.ID] = *c
 		return c

@@ -16,7 +16,7 @@ func TestProblems_AddressDrift(t *testing.T) {
 		const waypoint, drift = "address {\nprefix: q\nwaypoint: yes\n}\n", "address-drift q/#"
 		with := func(text string) bubble.Options {
 			return bubble.Options{Configure: func(c *config.Config) {
-				c.Addresses = loadConfig(t, text+"listener {\n}\n").Addresses
+				c.Addresses = loadConfig(t, text+"listener {\nhost: localhost\n}\n").Addresses
 				configs[c.Router.ID] = *c
 			}}
 		}

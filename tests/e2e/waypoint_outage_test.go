@@ -35,7 +35,7 @@ func TestWaypoint_AttachedSenderWaitsForBroker(t *testing.T) {
 }
 
 func TestWaypoint_WithoutReceiverReleaseFailsFast(t *testing.T) {
-	sections := loadConfig(t, "address {\nprefix: q\nwaypoint: yes\nwithoutReceiver: release\n}\nlistener {\n}\n").Addresses
+	sections := loadConfig(t, "address {\nprefix: q\nwaypoint: yes\nwithoutReceiver: release\n}\nlistener {\nhost: localhost\n}\n").Addresses
 	overAutoLinkPaths(t, sections, func(_ *testing.T, first, last *bubble.Router) {
 		p, _ := senderInOutage(first, last)
 		p.send("q", "0")

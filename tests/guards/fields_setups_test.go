@@ -119,8 +119,8 @@ connector:
 - {host: localhost, port: 2, role: inter-router, sslProfile: tls}
 - {host: impostor, port: 2, role: inter-router, sslProfile: tls}`,
 	peers: map[string]string{
-		"hub":      "router: {mode: interior}\n" + tlsProfile + "listener: [{host: hub, port: 1}, {host: localhost, port: 2, role: inter-router, sslProfile: tls}]",
-		"impostor": "router: {mode: interior}\n" + tlsProfile + "listener: {host: impostor, port: 2, role: inter-router, sslProfile: tls}",
+		"hub":      "router: {mode: interior}\n" + tlsProfile + "listener: [{host: hub, port: 1, allowInsecure: yes}, {host: localhost, port: 2, role: inter-router, sslProfile: tls}]",
+		"impostor": "router: {mode: interior}\n" + tlsProfile + "listener: {host: impostor, port: 2, role: inter-router, sslProfile: tls, allowInsecure: yes}",
 	},
 	routes: bothWays("hub"), guards: []namedGuard{encryptionGuard, hostnameGuard},
 }, {
@@ -128,15 +128,15 @@ connector:
 	text: "router: {id: R, mode: edge}\n" + tlsProfile + "listener: " + door + `
 connector: {host: localhost, port: 2, role: edge, websocket: yes, tunnelSslProfile: tls, tunnelHostname: localhost}`,
 	peers: map[string]string{
-		"hub": "router: {mode: interior}\n" + tlsProfile + "listener: [{host: hub, port: 1}, {host: localhost, port: 2, role: edge, sslProfile: tls, websocketTunnel: yes}]",
+		"hub": "router: {mode: interior}\n" + tlsProfile + "listener: [{host: hub, port: 1, allowInsecure: yes}, {host: localhost, port: 2, role: edge, sslProfile: tls, websocketTunnel: yes}]",
 	},
 	routes: bothWays("hub"), guards: []namedGuard{encryptionGuard},
 }, {
 	name: "hub", edited: `^Listeners\.[12]`,
 	text: "router: {id: R, mode: interior}\nlistener: [" + door + ", {host: localhost, port: 2, role: inter-router}, {host: localhost, port: 3, role: edge}]",
 	peers: map[string]string{
-		"interior": "router: {mode: interior}\nlistener: {host: interior, port: 1}\nconnector: {host: localhost, port: 2, role: inter-router}",
-		"edge":     "router: {mode: edge}\nlistener: {host: edge, port: 1}\nconnector: {host: localhost, port: 3, role: edge}",
+		"interior": "router: {mode: interior}\nlistener: {host: interior, port: 1, allowInsecure: yes}\nconnector: {host: localhost, port: 2, role: inter-router}",
+		"edge":     "router: {mode: edge}\nlistener: {host: edge, port: 1, allowInsecure: yes}\nconnector: {host: localhost, port: 3, role: edge}",
 	},
 	routes: append(bothWays("interior"), bothWays("edge")...),
 }, {
@@ -147,7 +147,7 @@ linkRoute: {prefix: routed, direction: in, connection: broker}
 autoLink:
 - {address: stored, direction: out, connection: broker}
 - {address: fetched, direction: in, connection: broker, phase: 0}`,
-	peers: map[string]string{"broker": "listener: {host: broker, port: 1}"},
+	peers: map[string]string{"broker": "listener: {host: broker, port: 1, allowInsecure: yes}"},
 	routes: []route{
 		{from: "routed", to: "routed", receiverAt: "broker"},
 		{from: "stored", to: "stored", receiverAt: "broker"},

@@ -136,10 +136,15 @@ func (r *rig) start(oldnew ...string) {
 	r.Cleanup(func() { must(r.T, r.running.Close()) })
 }
 
-// addr returns the address of the listener under test, or of the plain one.
+// addr returns the address of the listener under test, or of the plain one. A listener on all interfaces is the one under test.
 func (r *rig) addr(plain bool) net.Addr {
 	all := append(r.running.HTTPAddrs(), r.running.Addrs()...)
-	if plain {
+	for _, a := range all {
+		if a := a.(*net.TCPAddr); a.IP.IsUnspecified() && !plain {
+			return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: a.Port}
+		}
+	}
+	if plain && len(all) > 1 {
 		return all[1]
 	}
 	return all[0]

@@ -22,9 +22,9 @@ func TestTrafficSurvivesMoveRetirementAndRotation(t *testing.T) {
 	withMesh(t, func(m *mesh) {
 		session := func(name, role string) *goamqp.Session {
 			m.ok(m.join(m.invite(name, role, "paris")))
-			edit := []string{"listener: [", "listener: [{host: " + name + ", port: 2}, "}
+			edit := []string{"listener: [", "listener: [{host: " + name + ", allowInsecure: true, port: 2}, "}
 			if role == enroll.Edge {
-				edit = []string{"connector: [", "listener: [{host: " + name + ", port: 2}]\nconnector: ["}
+				edit = []string{"connector: [", "listener: [{host: " + name + ", allowInsecure: true, port: 2}]\nconnector: ["}
 			}
 			m.start(name, append(edit, discovering...)...)
 			socket, err := m.Dial(m.Context(), "tcp", name+":2")

@@ -38,8 +38,8 @@ func TestClientsContinueSoonAfterPolicyIsCorrected(t *testing.T) {
 				m.add("shop", enroll.Edge, "paris")
 				m.stop("shop")
 				m.stop("paris")
-				m.start("paris", "listener: [", "listener: [{host: paris, port: 2}, ")
-				m.start("shop", localSections("listener: [{host: shop, port: 2}]")...)
+				m.start("paris", "listener: [", "listener: [{host: paris, allowInsecure: true, port: 2}, ")
+				m.start("shop", localSections("listener: [{host: shop, allowInsecure: true, port: 2}]")...)
 				m.inForce(m.publishYAML(confiningShop("prices")), "paris", "shop")
 
 				_, err := m.manager(route.to, "", goamqp.ConnOptions{}).session.NewReceiver(m.Context(), "orders", nil)

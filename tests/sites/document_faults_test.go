@@ -76,7 +76,7 @@ func (f *faultyMesh) heal(site string) {
 	if f.routers[site] != nil {
 		return
 	}
-	clients := "listener: [{host: " + site + ", port: 2}"
+	clients := "listener: [{host: " + site + ", allowInsecure: true, port: 2}"
 	edits := []string{"listener: [", clients + ", "}
 	if site == "shop" {
 		edits = localSections(clients + "]")

@@ -126,7 +126,7 @@ func TestDocumentPreview(t *testing.T) {
 	withMesh(t, func(m *mesh) {
 		m.add("shop", enroll.Edge, "paris")
 		m.stop("shop")
-		m.start("shop", localSections("listener: [{host: shop, port: 2}]\naddress: [{prefix: own}]")...)
+		m.start("shop", localSections("listener: [{host: shop, allowInsecure: true, port: 2}]\naddress: [{prefix: own}]")...)
 		client := m.manager("shop:2", "", goamqp.ConnOptions{})
 		_, err := client.session.NewReceiver(m.Context(), "news/a", nil)
 		m.ok(err)

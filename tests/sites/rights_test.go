@@ -71,7 +71,7 @@ func (c *manager) expect(status int, to, operation, typ string, body map[string]
 func (m *mesh) clientListeners() []string {
 	m.ok(os.WriteFile(m.root+"/users", []byte("ann:{plain}secret\nbob:{plain}secret\n"), 0o600))
 	m.ok(os.WriteFile(m.root+"/fewer", []byte("ann:{plain}secret\n"), 0o600))
-	return []string{"listener: [", `listener: [{host: paris, port: 2},
+	return []string{"listener: [", `listener: [{host: paris, allowInsecure: true, port: 2},
   {host: paris, port: 3, sslProfile: m, requireSsl: true, authenticatePeer: true, saslMechanisms: EXTERNAL},
   {host: paris, port: 4, authenticatePeer: true, saslMechanisms: PLAIN, saslUsersFile: ` + m.root + "/users},\n  "}
 }
@@ -105,7 +105,7 @@ func TestEdgeCertificateIsReadOnly(t *testing.T) {
 				client.expect(200, "$management", "GET-TYPES", "org.amqp.management", map[string]any{})
 				client.expect(c.status, "$management", "CREATE", "router.config.address", map[string]any{"prefix": "a"})
 
-				m.start("shop", "connector: [", "listener: [{host: shop, port: 2}]\nconnector: [")
+				m.start("shop", "connector: [", "listener: [{host: shop, allowInsecure: true, port: 2}]\nconnector: [")
 				behind := m.manager("shop:2", "", goamqp.ConnOptions{})
 				behind.expect(c.status, "_topo/0/paris/$management", "CREATE", "router.config.address", map[string]any{"prefix": "b"})
 			})
@@ -125,12 +125,12 @@ func TestOnlyUsersOpenOtherSites(t *testing.T) {
 		relay := m.manager("paris:2", "", goamqp.ConnOptions{Properties: map[string]any{"qd.conn-id": int32(1)}})
 		for _, typ := range []string{"listener", "connector"} {
 			for site, to := range map[string]string{"rome": "_topo/0/rome/$management", "shop": "_edge/shop/$management"} {
-				body := map[string]any{"host": site + "-" + typ, "port": "9"}
+				body := map[string]any{"host": site + "-" + typ, "port": "9", "allowInsecure": true}
 				anonymous.expect(403, to, "CREATE", typ, body)
 				relay.expect(403, to, "CREATE", typ, body)
 				ann.expect(201, to, "CREATE", typ, body)
 			}
-			anonymous.expect(201, "$management", "CREATE", typ, map[string]any{"host": "paris-" + typ, "port": "9"})
+			anonymous.expect(201, "$management", "CREATE", typ, map[string]any{"host": "paris-" + typ, "port": "9", "allowInsecure": true})
 		}
 	})
 }

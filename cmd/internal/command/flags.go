@@ -27,6 +27,14 @@ func TimeoutFlag(value time.Duration, usage string) cli.Flag {
 	return &cli.DurationFlag{Name: "timeout", Aliases: []string{"t"}, Value: value, Usage: usage, Action: check}
 }
 
+// AllowInsecureFlag is --allow-insecure, which accompanies --listen and --http.
+func AllowInsecureFlag() cli.Flag {
+	return &cli.BoolFlag{
+		Name: "allow-insecure", EnvVars: []string{"SLUICE_ALLOW_INSECURE"}, DisableDefaultText: true,
+		Usage: "let other machines use --listen and --http without a login",
+	}
+}
+
 // CountFlag is -n: the number of messages after which a command ends.
 func CountFlag(value int, usage string) cli.Flag {
 	check := func(_ *cli.Context, n int) error {

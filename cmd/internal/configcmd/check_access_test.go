@@ -29,10 +29,10 @@ func TestExplainedCaller(t *testing.T) {
 	cfg, rules := load(t, `
 router: {mode: interior}
 listener:
-- {name: apps, port: 5672}
-- {name: proxied, port: 5673}
-- {name: routers, port: 5674, role: inter-router}
-- {name: both, port: 5675, role: inter-router}
+- {name: apps, port: 5672, allowInsecure: yes}
+- {name: proxied, port: 5673, allowInsecure: yes}
+- {name: routers, port: 5674, allowInsecure: yes, role: inter-router}
+- {name: both, port: 5675, allowInsecure: yes, role: inter-router}
 `)
 	cfg.Listeners[1].BehindProxy, cfg.Listeners[3].AcceptEdges = true, true
 	for line, want := range map[string]string{
@@ -83,8 +83,8 @@ func TestUnknownUserAtASite(t *testing.T) {
 
 func TestExplainAccess(t *testing.T) {
 	const (
-		open    = "listener: {port: 5672}\n"
-		tenant  = "listener: {port: 5672, multiTenant: yes}\n"
+		open    = "listener: {port: 5672, allowInsecure: yes}\n"
+		tenant  = "listener: {port: 5672, allowInsecure: yes, multiTenant: yes}\n"
 		remedy  = "set allowManagementChanges: yes in the user's group"
 		replies = "allowed: temporary addresses for replies"
 	)

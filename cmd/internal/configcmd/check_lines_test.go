@@ -19,24 +19,24 @@ func TestLinkRouteLine(t *testing.T) {
 }
 
 func TestListenerLine(t *testing.T) {
-	for _, c := range []struct {
-		profile          string
-		requireSSL, http bool
-		usersFile        string
-		want             string
-	}{
-		{want: "AMQP"},
-		{http: true, want: "HTTP"},
-		{profile: "s", want: `AMQP, with or without TLS (sslProfile "s")`},
-		{profile: "s", requireSSL: true, want: `AMQP, TLS (sslProfile "s")`},
-		{profile: "s", http: true, want: `HTTP, TLS (sslProfile "s")`},
-		{usersFile: "users", want: "AMQP"},
+	for attributes, want := range map[string]string{
+		"host: localhost":                                          "AMQP, no login, this machine only",
+		"host: localhost, http: yes":                               "HTTP, no login, this machine only",
+		"host: localhost, behindProxy: yes":                        "AMQP, no login, open to other machines",
+		"host: localhost, authenticatePeer: yes, saslUsersFile: u": "AMQP, login required",
+		"host: localhost, sslProfile: s":                           `AMQP, with or without TLS (sslProfile "s"), no login, this machine only`,
+		"host: localhost, sslProfile: s, http: yes":                `HTTP, with or without TLS (sslProfile "s"), no login, this machine only`,
+		"authenticatePeer: no, saslUsersFile: u":                   "AMQP, no login, open to other machines",
+		"http: yes, websockets: no":                                "HTTP, no login, carries no messages",
+		"saslUsersFile: u":                                         "AMQP, login required, no TLS",
+		"saslUsersFile: u, sslProfile: s":                          `AMQP, TLS (sslProfile "s"), login required`,
+		"saslUsersFile: u, sslProfile: s, requireEncryption: yes":  `AMQP, TLS (sslProfile "s"), login required`,
+		"saslUsersFile: u, sslProfile: s, requireSsl: no":          `AMQP, with or without TLS (sslProfile "s"), login required`,
+		"saslMechanisms: EXTERNAL, sslProfile: s":                  `AMQP, TLS (sslProfile "s"), client certificate required`,
 	} {
-		cfg, _ := load(t, "listener: {host: h, port: 5672}")
-		l := &cfg.Listeners[0]
-		l.SSLProfile, l.RequireSSL, l.HTTP, l.SASLUsersFile = c.profile, c.requireSSL, c.http, c.usersFile
-		if got, _, _ := strings.Cut(listenerLine(l), ", sessionBytes"); got != "h:5672: "+c.want {
-			t.Errorf("%+v: got %q", c, got)
+		cfg, _ := load(t, "sslProfile: {name: s, certFile: c, caCertFile: ca}\nlistener: {port: 5672, "+attributes+"}")
+		if got, _, _ := strings.Cut(listenerLine(&cfg.Listeners[0]), ", sessionBytes"); !strings.HasSuffix(got, ":5672: "+want) {
+			t.Errorf("%s: got %q, want %q", attributes, got, want)
 		}
 	}
 }

@@ -16,17 +16,20 @@ import (
 func Migrate() *cli.Command {
 	return &cli.Command{
 		Name:      "migrate",
-		Usage:     "convert a Qpid Dispatch configuration",
+		Usage:     "convert a configuration of Qpid Dispatch, or of an earlier release",
 		ArgsUsage: "FILE",
-		Description: "Prints a qdrouterd configuration converted for sluice, with each change commented, followed\n" +
-			"by a compatibility report. With --to, writes it to a directory along with users and\n" +
-			"certificates. Works offline and overwrites nothing. Exit status 1 if an error needs manual\n" +
-			"correction.\n\n" +
+		Description: "Prints the converted configuration, with each change commented, followed by a compatibility\n" +
+			"report. Where a safe default would change the router's behaviour, it adds the line that keeps\n" +
+			"that behaviour, and reports the door that the line leaves open. With --to, writes the result to\n" +
+			"a directory, along with the users and certificates of Qpid Dispatch. Works offline and\n" +
+			"overwrites nothing. Exit status 1 if an error needs manual correction.\n\n" +
 			"Examples:\n" +
 			"   sluice migrate /etc/qpid-dispatch/qdrouterd.conf\n" +
-			"   sluice migrate /etc/qpid-dispatch/qdrouterd.conf --to /etc/sluice",
+			"   sluice migrate /etc/qpid-dispatch/qdrouterd.conf --to /etc/sluice\n" +
+			"   sluice migrate --from sluice /etc/sluice/sluice.conf > new.conf",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "write sluice.conf, users and certificates into `DIR`"},
+			&cli.StringFlag{Name: "from", Value: "dispatch", Usage: "report the differences from `PRODUCT`: dispatch, or sluice for an earlier release"},
 		},
 		Action: migrateAction,
 	}
@@ -36,7 +39,15 @@ func migrateAction(c *cli.Context) error {
 	if c.NArg() != 1 {
 		return command.Usagef("migrate needs the name of one configuration file, such as /etc/qpid-dispatch/qdrouterd.conf")
 	}
-	plan, err := migrate.New(c.Args().First(), c.String("to"))
+	newPlan, former := migrate.New, "Qpid Dispatch"
+	switch from := c.String("from"); from {
+	case "dispatch":
+	case "sluice":
+		newPlan, former = migrate.NewUpgrade, "the earlier release"
+	default:
+		return command.Usagef("--from must be dispatch or sluice, but is %q", from)
+	}
+	plan, err := newPlan(c.Args().First(), c.String("to"))
 	if err != nil {
 		return err
 	}
@@ -56,7 +67,7 @@ func migrateAction(c *cli.Context) error {
 		}
 		items(w, "Copy the file, correct this in the copy, and run \"sluice migrate\" with the copy", mistakes)
 		fmt.Fprintln(w, "\nIf users or certificates are missing, run \"sluice migrate\" on the machine of the old router, which has them.")
-		return command.WithStatus(command.ExitFailed, fmt.Errorf("sluice cannot take over from Qpid Dispatch yet: first correct the %s above", command.Plural(plan.Mistakes.Mistakes(), "error")))
+		return command.WithStatus(command.ExitFailed, fmt.Errorf("sluice cannot take over from %s yet: first correct the %s above", former, command.Plural(plan.Mistakes.Mistakes(), "error")))
 	}
 	if c.String("to") == "" {
 		fmt.Fprint(c.App.Writer, plan.Text)
@@ -73,6 +84,7 @@ func migrateAction(c *cli.Context) error {
 		items(w, "Works as before", []string{strings.Join(same, ", ")})
 	}
 	items(w, "Should work as before, but have a look at it", plan.Look)
+	items(w, "Works as before, but leaves a door open; remove each line that you do not need", plan.Open)
 	items(w, "Clients will notice", plan.Notice)
 	items(w, "Do this first", plan.First)
 	switch n := len(plan.First); {

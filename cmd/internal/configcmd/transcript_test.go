@@ -113,11 +113,11 @@ func TestSummaryOfTunnels(t *testing.T) {
 	cfg, _ := load(t, `
 sslProfile: [{name: a, certFile: c}, {name: b}]
 proxyProfile: {name: p, host: proxy, port: 3128}
-listener: {host: h, sslProfile: a, websocketTunnel: true}
+listener: {host: h, sslProfile: a, saslUsersFile: u, websocketTunnel: true}
 connector: {host: h, sslProfile: a, websocket: true, websocketPath: /amqp, tunnelSslProfile: b, proxyProfile: p}`)
 	want := checkReport{
 		OK: true, Router: "R", Problems: config.Problems{},
-		Listeners:  []string{`h:5672: AMQP, with or without TLS (sslProfile "a"), WebSocket tunnels, sessionBytes 4Mi, linkBytes 1Mi`},
+		Listeners:  []string{`h:5672: AMQP, TLS (sslProfile "a"), WebSocket tunnels, login required, sessionBytes 4Mi, linkBytes 1Mi`},
 		Connectors: []string{`h:5672: AMQP, TLS (sslProfile "a"), WebSocket /amqp, TLS inside it (sslProfile "b"), through proxyProfile "p"`},
 	}
 	if diff := cmp.Diff(want, newCheckReport(cfg, nil)); diff != "" {

@@ -8,7 +8,7 @@ import (
 
 func TestStableName(t *testing.T) {
 	name := func(id, listen string) string {
-		cfg, _ := config.LoadText("a.conf", "router {\n}\n", config.Options{Overrides: config.Overrides{ID: id, Listen: []string{listen}}})
+		cfg, _ := config.LoadText("a.conf", "router {\n}\n", config.Options{Overrides: config.Overrides{ID: id, Listen: []string{listen}, AllowInsecure: true}})
 		return StableName(cfg)
 	}
 	if first := name("", ":1"); first != name("", ":1") || first == name("", ":2") {

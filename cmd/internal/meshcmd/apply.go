@@ -200,7 +200,7 @@ func (p *publication) publish(next *config.Mesh) error {
 	}
 	omission := next.CheckOmissions(p.current)
 	switch refusing := r.refusing(); {
-	case len(refusing) > 0 && r.Changed && !c.Bool("force"):
+	case len(refusing) > 0 && (r.Changed || p.current.Unchecked) && !c.Bool("force"):
 		return fmt.Errorf("%s would refuse this configuration; nothing has changed", sitesText(refusing))
 	case omission != nil && !c.Bool("force"):
 		return fmt.Errorf("nothing has changed, because %w, or add --force", omission)

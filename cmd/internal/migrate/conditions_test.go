@@ -27,13 +27,13 @@ func TestConditionsOfDifferences(t *testing.T) {
 		text      string
 		want      bool
 	}{
-		{admitsAnonymous, "listener: {host: 192.0.2.1}", true},
+		{admitsAnonymous, "listener: {host: 192.0.2.1, authenticatePeer: no}", true},
 		{admitsAnonymous, "listener: {host: localhost}", false},
 		{admitsAnonymous, "listener: {host: 127.0.0.1}", false},
 		{authenticates, "listener: {saslMechanisms: ANONYMOUS}", false},
 		{authenticates, "listener: {saslMechanisms: ANONYMOUS, authenticatePeer: yes, saslPlugin: a}\nauthServicePlugin: {name: a, host: h, port: 5671}", true},
-		{limitsMessages, "vhost: {hostname: h}", false},
-		{limitsMessages, "vhost: {hostname: h, maxMessageSize: 1000}", true},
+		{limitsMessages, "policy: {enableVhostPolicy: yes}\nvhost: {hostname: h}", false},
+		{limitsMessages, "policy: {enableVhostPolicy: yes}\nvhost: {hostname: h, maxMessageSize: 1000}", true},
 		{limitsMessages, "policy: {maxMessageSize: 1000}", true},
 		{limitsMessages, group + "policy: {enableVhostPolicy: yes}", true},
 		{limitsMessages, group + "policy: {enableVhostPolicy: no}", false},

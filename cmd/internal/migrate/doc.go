@@ -1,4 +1,4 @@
-// Package migrate makes a configuration for sluice from that of a Qpid Dispatch router.
+// Package migrate makes a configuration for sluice from that of a Qpid Dispatch router, or of an earlier release.
 //
 // The new file stays close to the old one: order and comments remain, and each change has a comment that
 // begins with "sluice:". What has to change is decided by package config: its problems carry repairs. With a folder

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"sluice/router/control/config"
@@ -23,8 +24,8 @@ func (p *Plan) explain() {
 			p.Notice = append(p.Notice, fmt.Sprintf("Port %s serves sluice's own web console, at /console/.", l.Port))
 		}
 	}
-	p.Notice = append(p.Notice, p.report(differences)...)
-	p.Blockers = p.report(blockers)
+	p.Notice = append(p.Notice, p.report(slices.Concat(differences, accessChanges))...)
+	p.Blockers = p.report(slices.Concat(blockers, metricsChanges))
 	for i := range c.AuthServices {
 		if s := &c.AuthServices[i]; s.SSLProfile != "" && s.VerifyHostname {
 			p.First = append(p.First, fmt.Sprintf("Check that the certificate of the authentication service %q is for the host %s. "+

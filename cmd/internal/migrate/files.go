@@ -263,7 +263,11 @@ func (p *Plan) Write() (err error) {
 		}
 	}
 	made := filepath.Join(p.dir, ConfigName)
-	_, problems := config.Load([]string{made}, config.Options{})
+	text, err := files.ReadText(made, maxConfig)
+	if err != nil {
+		return err
+	}
+	_, problems := config.LoadAs(made, text, config.Options{Migrating: true})
 	for i := range problems {
 		if pos := &problems[i].Pos; pos.File == made { // which is about to be removed
 			pos.File = p.name()

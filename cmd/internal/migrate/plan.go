@@ -32,10 +32,13 @@ type Plan struct {
 	First    []string        // has to be done before the router is replaced
 	Notice   []string        // what clients will notice
 	Look     []string        // works as before, and may not be intended
+	Open     []string        // added lines that keep the old behaviour, and turn a safe default off
 
 	file string // the old configuration
 	text text
 	dir  string
+
+	fromSluice bool // the old configuration is that of an earlier release, not of Qpid Dispatch
 
 	policyDir string // has to exist, even if no file is copied to it
 }
@@ -50,7 +53,12 @@ type File struct {
 
 // New reads a configuration and what it names. Users and certificates are taken over only if there is a
 // folder for them.
-func New(file, dir string) (*Plan, error) {
+func New(file, dir string) (*Plan, error) { return newPlan(file, dir, false) }
+
+// NewUpgrade is like New, for a configuration of an earlier release of sluice. The files that it names stay where they are.
+func NewUpgrade(file, dir string) (*Plan, error) { return newPlan(file, dir, true) }
+
+func newPlan(file, dir string, fromSluice bool) (*Plan, error) {
 	info, err := os.Stat(file)
 	if err != nil {
 		return nil, err
@@ -67,7 +75,7 @@ func New(file, dir string) (*Plan, error) {
 			return nil, err
 		}
 	}
-	p := &Plan{file: file, dir: dir, Read: []string{file}}
+	p := &Plan{file: file, dir: dir, Read: []string{file}, fromSluice: fromSluice}
 	if !p.read(source) {
 		return p, nil
 	}
@@ -75,8 +83,12 @@ func New(file, dir string) (*Plan, error) {
 	if p.Config == nil {
 		return p, nil
 	}
-	p.explain()
-	if dir != "" {
+	if fromSluice {
+		p.Notice, p.Blockers = p.report(accessChanges), p.report(metricsChanges)
+	} else {
+		p.explain()
+	}
+	if dir != "" && !fromSluice {
 		if err := p.takeOver(); err != nil {
 			return nil, err
 		}
@@ -119,7 +131,7 @@ func (p *Plan) name() string {
 // repair makes the repairs that problems carry, until there are none.
 func (p *Plan) repair() {
 	for range 10 { // a repair may uncover the next problem
-		c, problems := config.LoadAs(p.name(), p.text.String(), config.Options{})
+		c, problems := config.LoadAs(p.name(), p.text.String(), config.Options{Migrating: true})
 		if c != nil {
 			problems = c.Warnings
 		}
@@ -127,6 +139,10 @@ func (p *Plan) repair() {
 		edited := map[int]bool{} // by line
 		for _, q := range problems {
 			r := q.Repair
+			if r != nil && r.Add != "" && r.Pos == (config.Position{}) {
+				edits = append(edits, edit{len(p.text) + 1, "", appendSection(r.Section, p.keepOpen(q), r.Add)})
+				continue
+			}
 			if r == nil || r.Pos.File != p.name() || !alone(p.text[r.Pos.Line-1].text, r.Pos.Column) {
 				continue
 			}
@@ -137,6 +153,10 @@ func (p *Plan) repair() {
 				continue
 			}
 			edited[r.Pos.Line] = true
+			if r.Add != "" {
+				edits = append(edits, edit{r.Pos.Line, "", add(p.keepOpen(q), r.Add)})
+				continue
+			}
 			if r.Value != "" {
 				old, _, _ := strings.Cut(attribute.FindStringSubmatch(p.text[r.Pos.Line-1].text)[4], "#")
 				edits = append(edits, edit{r.Pos.Line, q.Text, revalue(strings.TrimSpace(old), r.Value)})
@@ -165,6 +185,12 @@ func (p *Plan) repair() {
 		p.text = p.text.apply(edits)
 	}
 	panic("BUG: repairs of " + p.file + " do not end")
+}
+
+// keepOpen reports a repair that turns a safe default off, and returns the comment for the line that it adds.
+func (p *Plan) keepOpen(q config.Problem) (comment string) {
+	p.Open = append(p.Open, fmt.Sprintf("%v: added %s, so %s", p.place(q.Pos), q.Repair.Add, q.Repair.Why))
+	return "this line keeps the former default, and leaves a door open: " + q.Repair.Why
 }
 
 // place returns the place in the old file.

@@ -183,3 +183,10 @@ func add(comment string, attributes ...string) func(text, int) (int, []line) {
 		return at + 1, now
 	}
 }
+
+// appendSection adds a section with one attribute. Its edit is at the line after the last.
+func appendSection(name, comment, attribute string) func(text, int) (int, []line) {
+	return func(_ text, at int) (int, []line) {
+		return at, []line{{}, {text: name + " {"}, {text: "    " + mark + comment}, {text: "    " + attribute}, {text: "}"}}
+	}
+}

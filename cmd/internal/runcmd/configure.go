@@ -26,6 +26,7 @@ func overrideFlags() []cli.Flag {
 	return []cli.Flag{
 		command.RepeatedFlag("listen", "accept AMQP on `HOST:PORT` instead of the configured listeners (repeatable)"),
 		&cli.StringFlag{Name: "http", Usage: "accept HTTP on `HOST:PORT` instead of the configured listeners; \"none\" turns HTTP off"},
+		command.AllowInsecureFlag(),
 		&cli.StringFlag{Name: "id", Usage: "use `ID` as the router id"},
 		&cli.StringFlag{Name: "log-level", Usage: "log only these `LEVELS`, such as info,error, or debug+ for debug and above"},
 	}
@@ -34,6 +35,7 @@ func overrideFlags() []cli.Flag {
 func overridesOf(c *cli.Context) config.Overrides {
 	return config.Overrides{
 		Listen: command.SplitLists(c.StringSlice("listen"), func(string) bool { return false }), HTTP: c.String("http"), ID: c.String("id"), LogLevel: c.String("log-level"),
+		AllowInsecure: c.Bool("allow-insecure"),
 	}
 }
 

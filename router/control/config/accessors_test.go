@@ -125,7 +125,7 @@ log: [{module: DEFAULT, enable: info+, includeTimestamp: false}, {module: POLICY
 
 func TestChangesOfGroups(t *testing.T) {
 	vhost := func(groups string) *Vhost {
-		return &loadElsewhere(t, "vhost: {hostname: h, groups: {"+groups+"}}").Vhosts[0]
+		return &loadElsewhere(t, "policy: {enableVhostPolicy: true}\nvhost: {hostname: h, groups: {"+groups+"}}").Vhosts[0]
 	}
 	for _, c := range []struct{ old, now, want string }{
 		{"g: {sourcePattern: a}", "g: {sourcePattern: a}", "[]"},
@@ -184,7 +184,7 @@ func TestValuesOfTheConfSyntax(t *testing.T) {
 	if diff := cmp.Diff(want, c.Listeners[0].OpenProperties); diff != "" || c.Listeners[0].Name != "a b" {
 		t.Errorf("listener %q (-want +got):\n%s", c.Listeners[0].Name, diff)
 	}
-	c = load(t, "a.conf", "vhost {\nhostname: h\ngroups: {\ng_1: {\nsourcePattern: a.#, #, b # comment\n}\n}\n}")
+	c = load(t, "a.conf", "vhost {\nhostname: h\ngroups: {\ng_1: {\nsourcePattern: a.#, #, b # comment\n}\n}\n}\npolicy {\nenableVhostPolicy: no\n}")
 	if g := c.Vhosts[0].Groups[0]; g.Name != "g_1" || !cmp.Equal(g.Sources, []string{"a.#", "#", "b"}) {
 		t.Errorf("group %q has the sources %q", g.Name, g.Sources)
 	}

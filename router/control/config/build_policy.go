@@ -86,6 +86,7 @@ const (
 func (b *builder) addPolicy(e *entity) {
 	b.policy = e
 	b.config.Policy = decode(e, Policy{Pos: e.pos})
+	b.config.PolicyOmitted = e.given["enableVhostPolicy"] == nil
 }
 
 // readPolicyDir adds the vhosts of policyDir.
@@ -255,7 +256,9 @@ func (b *builder) checkPolicy() {
 		return
 	}
 	p := &b.config.Policy
-	if len(b.config.Vhosts) > 0 && !p.Enabled {
+	if ignored := b.config.IgnoredVhosts(); ignored != nil && b.complete() { // the other sections could enable the policy
+		b.refuseUnsafe(*ignored, ignored.Pos, p.Pos)
+	} else if len(b.config.Vhosts) > 0 && !p.Enabled {
 		b.warn(b.config.Vhosts[0].Pos, "the vhost has no effect; set enableVhostPolicy: yes in the policy section")
 	}
 	if !p.Enabled {

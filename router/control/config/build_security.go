@@ -234,7 +234,7 @@ func (b *builder) checkListenerSecurity(e *entity, l *Listener, isHost bool) {
 		b.warn(e.posOf("saslMechanisms"), "the listener has no oauthProvider, so the router does not offer %s", l.SASLMechanisms[i])
 	}
 	if isHost && noTLS && !l.AllowInsecure && !loopback(l.Host) && slices.ContainsFunc(saslSupported, l.AllowsTokens) && l.takesAMQP() {
-		b.warn(e.posOf("oauthProvider"), "clients send their tokens without encryption; set sslProfile in the listener, or allowInsecure: yes if this is intended")
+		b.warn(e.posOf("oauthProvider"), "clients send their tokens without encryption; set sslProfile in the listener, or both authenticatePeer: yes and allowInsecure: yes if this is intended")
 	}
 	if password && !users && !token && l.takesAMQP() {
 		i := slices.IndexFunc(l.SASLMechanisms, withPassword)
@@ -243,11 +243,12 @@ func (b *builder) checkListenerSecurity(e *entity, l *Listener, isHost bool) {
 	canProve := external && !noTLS || users && slices.ContainsFunc(saslSupported, func(name string) bool { return withPassword(name) && l.Allows(name) }) ||
 		l.HTTP && !noTLS || slices.ContainsFunc(saslSupported, l.AllowsTokens) && l.takesAMQP()
 	canProve = canProve || l.SASLPlugin != "" && l.takesAMQP()
-	if l.AuthenticatePeer && !canProve {
+	if l.AuthenticatePeer && !canProve && e.given["authenticatePeer"] == nil {
+		b.reporter.add(noLogin(l))
+	} else if l.AuthenticatePeer && !canProve {
 		b.mistake(e.posOf("authenticatePeer"), "authenticatePeer is set, but clients have no way to log in; set saslUsersFile, or oauthProvider, or both sslProfile and saslMechanisms: EXTERNAL")
 	}
-	demanded := l.RequireSSL && !noTLS && l.ClientAuth() == tls.RequireAndVerifyClientCert
-	if isHost && !b.flawed(e) && !l.AuthenticatePeer && !l.AllowInsecure && l.takesAMQP() && !loopback(l.Host) && !demanded {
+	if l.DeclaredOpen && !b.flawed(e) {
 		over, other := "", ""
 		if l.HTTP {
 			over, other = " over WebSockets", "or websockets: no, "
@@ -296,5 +297,6 @@ func loopback(host string) bool {
 	if ip := net.ParseIP(host); ip != nil {
 		return ip.IsLoopback()
 	}
+	host = strings.ToLower(host)
 	return host == "localhost" || strings.HasSuffix(host, ".localhost")
 }

@@ -22,6 +22,12 @@ type builder struct {
 	elsewhere bool   // see Options.Elsewhere
 	part      bool   // see Options.Part
 	probe     bool   // see Options.Probe
+	migrating bool   // see Options.Migrating
+	overrides Overrides
+
+	scope     scope
+	mesh      *Mesh    // the mesh configuration among the sections, or nil
+	tolerated Problems // see refuseUnsafe
 
 	next Position // where the section ends that is being added; zero if with the file
 
@@ -39,6 +45,20 @@ type builder struct {
 	vhostAt   map[string]int          // index in config.Vhosts, by hostname and alias
 
 	noNames bool // names of hosts cannot be looked up, which has been reported
+}
+
+// A scope says which part of a router's sections a builder has.
+type scope int
+
+const (
+	ownFiles     scope = iota // the router's files; at a site, the mesh configuration adds more
+	partial                   // a mesh configuration without a site's files, or the reverse
+	filesAndMesh              // all sections of a site
+)
+
+// complete reports whether the builder has all sections that the router will run with.
+func (b *builder) complete() bool {
+	return b.scope == filesAndMesh || b.scope == ownFiles && b.config.MeshDir() == ""
 }
 
 // add adds an entity to the Config.

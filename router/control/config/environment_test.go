@@ -12,9 +12,9 @@ func TestEnvironmentVariables(t *testing.T) {
 	t.Setenv("POD_NAME", "sluice-0 }\nlistener { port: 1")
 	t.Setenv("PORT", "15672")
 	for file, text := range map[string]string{
-		"a.conf": "router {\n id: R\n metadata: at ${POD_NAME}, $${POD_NAME}, ${user}\n}\nlistener {\n port: ${PORT}\n}\n",
-		"a.yaml": "router:\n  id: R\n  metadata: at ${POD_NAME}, $${POD_NAME}, ${user}\nlistener:\n  - port: ${PORT}\n",
-		"a.json": `[["router", {"id": "R", "metadata": "at ${POD_NAME}, $${POD_NAME}, ${user}"}], ["listener", {"port": "${PORT}"}]]`,
+		"a.conf": "router {\n id: R\n metadata: at ${POD_NAME}, $${POD_NAME}, ${user}\n}\nlistener {\n port: ${PORT}\n host: localhost\n}\n",
+		"a.yaml": "router:\n  id: R\n  metadata: at ${POD_NAME}, $${POD_NAME}, ${user}\nlistener:\n  - port: ${PORT}\n    host: localhost\n",
+		"a.json": `[["router", {"id": "R", "metadata": "at ${POD_NAME}, $${POD_NAME}, ${user}"}], ["listener", {"port": "${PORT}", "host": "localhost"}]]`,
 	} {
 		c, problems := Load([]string{write(t, file, text)}, Options{})
 		if len(problems) > 0 {

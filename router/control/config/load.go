@@ -24,6 +24,11 @@ type Options struct {
 	// Probe finds out what else would keep a router from starting on this machine now: unknown hosts, addresses that the machine does
 	// not have, and no syslog. The router itself finds that out when it starts. Ports that are taken are no mistake: the router may run.
 	Probe bool
+	// Migrating is for a file of Qpid Dispatch or of sluice 0.8. Each place at which a safe default would change the file's
+	// behaviour is an error, whose Repair keeps that behaviour.
+	Migrating bool
+
+	meshFollows bool // the caller adds a mesh configuration, in place of the stored one
 }
 
 // maxFileSize is the longest configuration file, in bytes. Real ones have a few
@@ -161,23 +166,29 @@ func parseText(file, text string, r *reporter) []section {
 // assemble builds a configuration. That of a site includes what "sluice mesh apply" has given it.
 func assemble(sections []section, opts Options, r *reporter) (*Config, Problems) {
 	b := newBuilder(opts, r)
-	c, problems := b.build(sections, opts.Overrides)
+	if opts.meshFollows {
+		b.scope = partial
+	}
+	c, problems := b.build(sections)
 	if c == nil || c.MeshDir() == "" || opts.Part {
 		return c, problems
 	}
 	c.Local = &localSections{slices.Concat(sections, b.fromPolicyDir), opts.Overrides, c.Warnings}
-	if opts.Elsewhere {
+	if opts.Elsewhere || opts.meshFollows {
 		return c, nil
 	}
 	return c.WithStoredMesh()
 }
 
 func newBuilder(opts Options, r *reporter) *builder {
-	return &builder{reporter: r, config: &Config{}, names: map[string]Position{}, defaultID: opts.ID, elsewhere: opts.Elsewhere, part: opts.Part, probe: opts.Probe}
+	return &builder{
+		reporter: r, config: &Config{}, names: map[string]Position{},
+		defaultID: opts.ID, elsewhere: opts.Elsewhere, part: opts.Part, probe: opts.Probe, migrating: opts.Migrating, overrides: opts.Overrides,
+	}
 }
 
 // build checks the sections one by one and together.
-func (b *builder) build(sections []section, overrides Overrides) (*Config, Problems) {
+func (b *builder) build(sections []section) (*Config, Problems) {
 	r := b.reporter
 	b.files = fileOrder(sections)
 	add := func(router bool) {
@@ -197,7 +208,7 @@ func (b *builder) build(sections []section, overrides Overrides) (*Config, Probl
 	add(true) // it says where the users of listeners are
 	add(false)
 	b.finish()
-	b.override(overrides)
+	b.override(b.overrides)
 	b.checkTogether()
 	if len(r.mistakes) > 0 {
 		all := append(r.mistakes, r.warnings...)

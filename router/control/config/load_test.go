@@ -240,7 +240,7 @@ func TestFormsOfGroups(t *testing.T) {
 		"unquoted":       "groups: {\nadmin: {\nusers: a, b\n}\n$default: {\nusers: *\n},\n}",
 		"closed at once": "groups: {}",
 	} {
-		text := "vhost {\nhostname: h\n" + groups + "\nallowUnknownUser: yes\n}\nrouter {\nid: R\n}\n"
+		text := "vhost {\nhostname: h\n" + groups + "\nallowUnknownUser: yes\n}\nrouter {\nid: R\n}\npolicy {\nenableVhostPolicy: yes\n}\n"
 		if c := load(t, "x.conf", text); c.Router.ID != "R" {
 			t.Errorf("%s: %+v", name, c.Router)
 		}
@@ -250,7 +250,7 @@ func TestFormsOfGroups(t *testing.T) {
 		}
 	}
 	// A mistake in JSON does not hide the rest of the file.
-	got := mistakesOf("x.conf", "vhost {\nhostname: h\ngroups: {\n\"a\": {\"users\" \"x\"},\n}\n}\nrouter {\nmode: x\n}\n")
+	got := mistakesOf("x.conf", "vhost {\nhostname: h\ngroups: {\n\"a\": {\"users\" \"x\"},\n}\n}\nrouter {\nmode: x\n}\npolicy {\nenableVhostPolicy: yes\n}\n")
 	if want := "x.conf:4:15: error: there must be a colon here, not a double quote\nx.conf:8:7: "; !strings.HasPrefix(got, want) {
 		t.Errorf("got %s", got)
 	}
@@ -304,11 +304,11 @@ func TestYAMLBomb(t *testing.T) {
 
 func TestWarnings(t *testing.T) {
 	for _, test := range []struct{ text, want string }{
-		{"listener {\nhost: 0.0.0.0\n}", "OPEN TO EVERYONE"},
-		{"listener {\nport: 5672\n}", "OPEN TO EVERYONE"},
+		{"listener {\nhost: 0.0.0.0\nauthenticatePeer: no\n}", "OPEN TO EVERYONE"},
+		{"listener {\nport: 5672\nsaslMechanisms: ANONYMOUS\n}", "OPEN TO EVERYONE"},
 		{"listener {\nhost: 0.0.0.0\nallowInsecure: yes\n}", ""},
 		{"listener {\nhost: 127.0.0.2\n}", ""},
-		{"listener {\nhost: 0.0.0.0\nhttp: yes\n}", "OPEN TO EVERYONE: clients can send and receive messages over WebSockets without a login; set authenticatePeer: yes, or websockets: no, or allowInsecure: yes if this is intended"},
+		{"listener {\nhost: 0.0.0.0\nhttp: yes\nauthenticatePeer: no\n}", "OPEN TO EVERYONE: clients can send and receive messages over WebSockets without a login; set authenticatePeer: yes, or websockets: no, or allowInsecure: yes if this is intended"},
 		{"listener {\nhost: 0.0.0.0\nhttp: yes\nwebsockets: no\n}", ""},
 		{"listener {\nhost: ::1\nhttpRootDir: /no/such/dir\n}", "httpRootDir: /no/such/dir does not exist, so the listener serves no files"},
 		{"listener {\nhost: ::1\nhttpRootDir: /dev/null\n}", "/dev/null is not a directory"},
@@ -329,7 +329,7 @@ func TestWarnings(t *testing.T) {
 		{"listener {\nhost: ::1\n}\naddress {\nprefix: x\n}\naddress {\nprefix: x\n}", "this address is already defined on line 4"},
 		{"autoLink {\naddress: x\ndirection: out\nconnection: b\n}\nlistener {\nhost: ::1\n}", "there is no listener or connector \"b\", so this autoLink has no effect"},
 		{"autoLink {\naddress: x\ndirection: out\nconnection: b\n}\nlistener {\nname: b\nhost: ::1\n}", "must have role: route-container for this autoLink"},
-		{"vhost {\nhostname: x\n}\nlistener {\nhost: ::1\n}", "the vhost has no effect; set enableVhostPolicy: yes"},
+		{"vhost {\nhostname: x\n}\nlistener {\nhost: ::1\n}\npolicy {\nenableVhostPolicy: no\n}", "the vhost has no effect; set enableVhostPolicy: yes"},
 		{"policy {\nenableVhostPolicy: yes\n}\nlistener {\nhost: ::1\n}", "enableVhostPolicy is set, but there is no vhost"},
 		{"linkRoute {\nprefix: q\ndirection: in\n}\nautoLink {\naddress: q.a\ndirection: out\ncontainerId: b\n}\nlistener {\nrole: route-container\nhost: ::1\n}", "clients that send to \"q.a\" do not use this autoLink, because the prefix \"q\" of the linkRoute on line 1 also matches"},
 		{"linkRoute {\nprefix: q\ndirection: out\n}\nautoLink {\naddress: q.a\ndirection: out\ncontainerId: b\n}\nlistener {\nrole: route-container\nhost: ::1\n}", ""},
@@ -421,9 +421,9 @@ func TestOverrides(t *testing.T) {
 	if problems != nil || len(c.Listeners) != 2 || !c.Listeners[1].HTTP || c.Listeners[1].Port != "9000" {
 		t.Errorf("%+v %v", c, problems)
 	}
-	c, _ = over(Overrides{Listen: []string{":7000"}})
-	if len(c.Warnings) != 1 || !strings.HasPrefix(c.Warnings[0].String(), "--listen: warning: LISTENER :7000 IS OPEN") {
-		t.Errorf("warnings %v", c.Warnings)
+	_, problems = over(Overrides{Listen: []string{":7000"}})
+	if len(problems) != 1 || !strings.HasPrefix(problems[0].String(), "--listen: error: anyone who can reach :7000") {
+		t.Errorf("problems %v", problems)
 	}
 	_, problems = over(Overrides{Listen: []string{"a:b:c", "x"}, ID: "a b", LogLevel: "inof"})
 	if len(problems) != 4 {
@@ -471,12 +471,12 @@ func TestOriginPatterns(t *testing.T) {
 
 // Warnings come with mistakes, in the order of the lines.
 func TestWarningsBesideMistakes(t *testing.T) {
-	_, problems := LoadText("x.conf", "listener {\n}\nvhost {\nhostname: h\n}\nrouter {\nmode: x\n}\nvhost {\nhostname: i\n}\n", Options{})
+	_, problems := LoadText("x.conf", "listener {\nauthenticatePeer: no\n}\nvhost {\nhostname: h\n}\nrouter {\nmode: x\n}\nvhost {\nhostname: i\n}\npolicy {\nenableVhostPolicy: no\n}\n", Options{})
 	var lines []string
 	for _, p := range problems {
 		lines = append(lines, fmt.Sprint(p.Pos.Line, p.Warning))
 	}
-	if got := strings.Join(lines, " "); got != "1 true 3 true 7 false" || problems.Mistakes() != 1 {
+	if got := strings.Join(lines, " "); got != "1 true 4 true 8 false" || problems.Mistakes() != 1 {
 		t.Errorf("%s\n%v", got, problems)
 	}
 }
@@ -559,7 +559,7 @@ func TestListenersThatOverlap(t *testing.T) {
 		{"host: 0.0.0.0\nport: 0", "host: 127.0.0.1\nport: 0", false},
 		{"host: 0.0.0.0\nport: amqp", "host: 127.0.0.1\nport: 5672", true},
 	} {
-		got := mistakesOf("x.conf", "listener {\n"+test.a+"\n}\nlistener {\n"+test.b+"\n}\n")
+		got := mistakesOf("x.conf", "listener {\n"+test.a+"\nallowInsecure: yes\n}\nlistener {\n"+test.b+"\nallowInsecure: yes\n}\n")
 		if (got != "") != test.bad {
 			t.Errorf("%s\n%s\ngot %s", test.a, test.b, got)
 		}
@@ -625,8 +625,8 @@ func TestNoFalseAlarm(t *testing.T) {
 		"listener {\nhost: ::1\nport: x y\n}\nlistener {\nhost: 0.0.0.0\nport: 1\n}\n": 1,
 	} {
 		_, problems := LoadText("x.conf", text, Options{})
-		if n := strings.Count(fmt.Sprint(problems), "IS OPEN TO EVERYONE"); n != open || problems.Mistakes() == 0 {
-			t.Errorf("%q: %d warnings, want %d: %v", text, n, open, problems)
+		if n := strings.Count(fmt.Sprint(problems), "anyone who can reach"); n != open || problems.Mistakes() == 0 {
+			t.Errorf("%q: %d open listeners, want %d: %v", text, n, open, problems)
 		}
 	}
 }

@@ -25,6 +25,7 @@ const (
 type Mesh struct {
 	Version   int64  // 0 until it is published
 	Verifiers []byte // password verifiers as a users file; nil without users, or at an edge site without --users
+	Unchecked bool   // an earlier release has applied it, and did not refuse unsafe access rules
 
 	content meshContent
 }
@@ -47,7 +48,7 @@ func DecodeMesh(d *enroll.Document) (*Mesh, error) {
 	if d == nil {
 		return nil, nil
 	}
-	m := &Mesh{Version: d.Version, Verifiers: d.Verifiers}
+	m := &Mesh{Version: d.Version, Verifiers: d.Verifiers, Unchecked: !d.Checked}
 	decoder := json.NewDecoder(bytes.NewReader(d.Content))
 	decoder.UseNumber()
 	decoder.DisallowUnknownFields()

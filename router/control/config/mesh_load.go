@@ -49,6 +49,7 @@ func LoadWithMesh(paths []string, opts Options) (*Config, Problems) {
 		}
 		mesh = m
 	}
+	opts.meshFollows = mesh != nil
 	c, problems := assemble(local, opts, r)
 	if c == nil || mesh == nil {
 		return c, problems
@@ -57,6 +58,15 @@ func LoadWithMesh(paths []string, opts Options) (*Config, Problems) {
 		c.Local = &localSections{local, opts.Overrides, c.Warnings}
 	}
 	return c.WithMesh(mesh)
+}
+
+// loadMeshAlone returns a configuration that has only the sections of a mesh configuration. It reads no passwords.
+func loadMeshAlone(path string, sections []section, r *reporter) (*Config, Problems) {
+	m, _, problems := (&meshLoader{reporter: r, rulesOnly: true, complete: true}).load(path, sections)
+	if m == nil {
+		return nil, problems
+	}
+	return new(Config).WithMesh(m)
 }
 
 // onlyForMesh reports whether a file must be a mesh configuration: it has a user section or an attribute site, and no
@@ -83,6 +93,7 @@ type meshLoader struct {
 
 	passwordAt map[Position]bool
 	rulesOnly  bool // the result will not be published, so passwords are not resolved and sites are not checked
+	complete   bool // check the file as if the sites' own files had no access rules
 }
 
 func (l *meshLoader) load(path string, sections []section) (*Mesh, []MeshUser, Problems) {
@@ -96,7 +107,11 @@ func (l *meshLoader) load(path string, sections []section) (*Mesh, []MeshUser, P
 		checkText(sections, expanded)
 		l.mistakes = expanded.mistakes
 	}
-	c, problems := assemble(l.ordinary, Options{Elsewhere: true, ID: "mesh"}, l.reporter)
+	b := newBuilder(Options{Elsewhere: true, ID: "mesh"}, l.reporter)
+	if !l.complete {
+		b.scope = partial
+	}
+	c, problems := b.build(l.ordinary)
 	if c == nil {
 		return nil, nil, problems
 	}
@@ -114,7 +129,7 @@ func (l *meshLoader) add(s section) {
 		l.addUser(s)
 		return
 	case known == nil:
-		l.ordinary = append(l.ordinary, s) // assemble reports it
+		l.ordinary = append(l.ordinary, s) // the builder reports it
 		return
 	case known.FileName() == "autoLink":
 		l.mistake(s.pos, "an autoLink belongs to the site that connects to the broker; move it to that site's own file, and keep its address section here")
@@ -128,7 +143,7 @@ func (l *meshLoader) add(s section) {
 		site = l.takeSite(&s)
 	}
 	l.ordinary = append(l.ordinary, s)
-	e := checkSection(s, new(reporter)) // assemble reports its problems
+	e := checkSection(s, new(reporter)) // the builder reports its problems
 	if e == nil {
 		return
 	}

@@ -65,6 +65,9 @@ func (c *Config) WithStoredMesh() (*Config, Problems) {
 	if first != nil {
 		return nil, first
 	}
+	if p := c.IgnoredVhosts(); p != nil { // no mesh configuration has enabled the policy
+		return nil, Problems{*p}
+	}
 	return c, nil
 }
 
@@ -72,12 +75,17 @@ func (c *Config) WithStoredMesh() (*Config, Problems) {
 // are conflicts with the local sections, and name the positions of both sections.
 func (c *Config) WithMesh(m *Mesh) (*Config, Problems) {
 	local := cmp.Or(c.Local, &localSections{warnings: c.Warnings})
-	opts := Options{ID: c.Router.ID, Elsewhere: true}
+	opts := Options{ID: c.Router.ID, Elsewhere: true, Overrides: local.overrides}
 	r := new(reporter)
 	shared := withoutRepeats(m.sectionsAt(c.Router.ID), local.sections, r)
 	// The local sections come last, because a conflict is reported at the later section, and the local section is the one
 	// that can be corrected at this site.
-	both, problems := newBuilder(opts, r).build(slices.Concat(shared, local.sections), local.overrides)
+	b := newBuilder(opts, r)
+	b.scope, b.mesh = filesAndMesh, m
+	if local.sections == nil {
+		b.scope = partial
+	}
+	both, problems := b.build(slices.Concat(shared, local.sections))
 	if both == nil {
 		return nil, slices.DeleteFunc(problems, func(p Problem) bool { return p.Warning })
 	}
@@ -94,16 +102,16 @@ func (c *Config) WithMesh(m *Mesh) (*Config, Problems) {
 	next.LinkRoutes = replaceShared(c.LinkRoutes, old, both.LinkRoutes, m, func(l LinkRoute) Position { return l.Pos })
 	next.Vhosts = replaceShared(c.Vhosts, old, both.Vhosts, m, func(v Vhost) Position { return v.Pos })
 	if old.has(c.Policy.Pos) || m.has(both.Policy.Pos) {
-		next.Policy = both.Policy
+		next.Policy, next.PolicyOmitted = both.Policy, both.PolicyOmitted
 	}
 	// Warnings about m are dropped: "sluice mesh apply" has shown them, and the connection that a link route names is
 	// expected to exist at one site only.
 	with := slices.DeleteFunc(both.Warnings, func(p Problem) bool { return m.has(p.Pos) })
 	var without Problems
-	if alone, _ := newBuilder(opts, new(reporter)).build(local.sections, local.overrides); alone != nil {
+	if alone, _ := newBuilder(opts, new(reporter)).build(local.sections); alone != nil {
 		without = alone.Warnings
 	}
-	next.Warnings = append(except(local.warnings, except(without, with)), except(with, without)...)
+	next.Warnings = slices.Concat(except(local.warnings, except(without, with)), except(with, without), b.tolerated)
 	return &next, nil
 }
 

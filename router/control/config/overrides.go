@@ -2,6 +2,7 @@ package config
 
 import (
 	"net"
+	"slices"
 	"strings"
 )
 
@@ -12,6 +13,16 @@ type Overrides struct {
 	HTTP     string   // the same of the one HTTP listener; "none" for no HTTP
 	ID       string   // router id
 	LogLevel string   // enable attribute for all modules
+
+	AllowInsecure bool // other machines may use the listeners of Listen and HTTP, which have no login
+}
+
+// replace reports whether the options take the place of a file's listener.
+func (o Overrides) replace(l *Listener) bool {
+	if l.HTTP {
+		return o.HTTP != ""
+	}
+	return len(o.Listen) > 0
 }
 
 // override applies o. Its mistakes have the flag in place of a file.
@@ -23,29 +34,13 @@ func (b *builder) override(o Overrides) {
 	if o.LogLevel != "" {
 		b.config.LogLevels = b.levels(o.LogLevel, Position{File: "--log-level"})
 	}
-	if len(o.Listen) > 0 {
-		b.replaceListeners(false)
-		for _, text := range o.Listen {
-			b.listenOverride(text, Position{File: "--listen"}, false)
-		}
+	b.config.Listeners = slices.DeleteFunc(b.config.Listeners, func(l Listener) bool { return o.replace(&l) })
+	for _, text := range o.Listen {
+		b.listenOverride(text, Position{File: "--listen"}, false)
 	}
-	if o.HTTP != "" {
-		b.replaceListeners(true)
-		if o.HTTP != "none" {
-			b.listenOverride(o.HTTP, Position{File: "--http"}, true)
-		}
+	if o.HTTP != "" && o.HTTP != "none" {
+		b.listenOverride(o.HTTP, Position{File: "--http"}, true)
 	}
-}
-
-// replaceListeners removes the listeners of one kind.
-func (b *builder) replaceListeners(http bool) {
-	var rest []Listener
-	for _, l := range b.config.Listeners {
-		if l.HTTP != http {
-			rest = append(rest, l)
-		}
-	}
-	b.config.Listeners = rest
 }
 
 // overrideFrameSize is the max-frame-size of listeners from the command line,
@@ -61,6 +56,7 @@ func (b *builder) listenOverride(text string, pos Position, http bool) {
 		b.mistake(pos, "the address must be HOST:PORT, :PORT or PORT, but is %s", quoted(text))
 		return
 	}
-	attrs := valueOf(map[string]any{"host": host, "port": port, "maxFrameSize": overrideFrameSize, "http": http}, Position{}).attrs
+	values := map[string]any{"host": host, "port": port, "maxFrameSize": overrideFrameSize, "http": http, "allowInsecure": b.overrides.AllowInsecure}
+	attrs := valueOf(values, Position{}).attrs
 	b.addListener(checkSection(section{name: "listener", pos: pos, attrs: attrs}, b.reporter))
 }

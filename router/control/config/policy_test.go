@@ -114,7 +114,7 @@ func TestPolicy_UsersThatAreRouters(t *testing.T) {
 // An explicit no differs from the default, because it binds edge routers too.
 func TestGroup_UserIDProxyDenied(t *testing.T) {
 	load := func(line string) *Vhost {
-		c, problems := LoadText("x.conf", "vhost {\nhostname: h\ngroups: {\ng: {\nremoteHosts: *\n"+line+"\n}\n}\n}\n", Options{})
+		c, problems := LoadText("x.conf", "vhost {\nhostname: h\ngroups: {\ng: {\nremoteHosts: *\n"+line+"\n}\n}\n}\npolicy {\nenableVhostPolicy: yes\n}\n", Options{})
 		if c == nil {
 			t.Fatal(problems)
 		}

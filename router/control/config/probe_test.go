@@ -36,7 +36,7 @@ func TestProbeWarnsOfUnknownHosts(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("replaces the name server of Go's own resolver")
 	}
-	const text = `listener: [{host: a.invalid, port: 1}, {host: 127.0.0.1, port: 2}, {host: b.invalid, port: 3}]
+	const text = `listener: [{host: a.invalid, port: 1, allowInsecure: yes}, {host: 127.0.0.1, port: 2}, {host: b.invalid, port: 3, allowInsecure: yes}]
 policy: {enableVhostPolicy: true}
 vhost: {hostname: v, groups: {g: {users: u, remoteHosts: c.invalid}}}`
 	usual := net.DefaultResolver
@@ -48,7 +48,7 @@ vhost: {hostname: v, groups: {g: {users: u, remoteHosts: c.invalid}}}`
 		want  []string
 	}{
 		{"without probing", false, nameServerWithoutNames, nil},
-		{"unknown names", true, nameServerWithoutNames, []string{"1:19 a.invalid", "1:75 b.invalid", "3:58 c.invalid"}},
+		{"unknown names", true, nameServerWithoutNames, []string{"1:19 a.invalid", "1:95 b.invalid", "3:58 c.invalid"}},
 		{"an outage is reported once", true, func() (net.Conn, error) { return nil, errors.New("down") }, []string{"1:19 a.invalid"}},
 	} {
 		net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return c.dial() }}

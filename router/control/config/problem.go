@@ -33,6 +33,10 @@ type Repair struct {
 	Rename string   // the name that it gets, or
 	Value  string   // the value that it gets; both empty: it is left out
 	Why    string   // where the text of the problem does not fit the place; or empty
+
+	// Add, if not empty, is a line "NAME: VALUE" that the section at Pos gets instead. The line turns a safe default off, and Why
+	// says what that allows. If Pos is zero, the file needs a new section, whose name is Section.
+	Add, Section string
 }
 
 // A Class is what a problem asks of people.

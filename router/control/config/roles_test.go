@@ -49,7 +49,7 @@ func TestRolesThatAreExpected(t *testing.T) {
 		{"mode: interor\n", "connector {\nrole: inter-router", `x.conf:8:7: error: mode must be standalone, interior or edge, but is "interor"; did you mean interior?`},
 		{"mode: egde\n", "connector {\nrole: edge", `did you mean edge?`},
 	} {
-		text := test.entity + "\nhost: r.example\nport: 2\n}\n"
+		text := test.entity + "\nhost: localhost\nport: 2\n}\n"
 		text = strings.Replace(text, "\nrole", "\n\nrole", 1)
 		_, problems := LoadText("x.conf", text+"router {\n"+test.mode+"id: R\n}\n", Options{})
 		var mistakes []string

@@ -112,10 +112,10 @@ func TestPasswordAfterAGuessedNameOrAWrongColonIsNeverQuoted(t *testing.T) {
 
 func TestOrdinaryNamesHideNoWarning(t *testing.T) {
 	layouts := map[string]string{
-		"flow.yaml":  "vhost:\n- hostname: h\n  groups:\n    %: {users: ann, targets: \"a/#, %\", remoteHosts: \"*\"}\n    clerks: {users: bob}\n",
-		"block.yaml": "vhost:\n- hostname: h\n  groups:\n    %:\n      users: ann\n      remoteHosts: \"*\"\n      targets: a/#, %\n    clerks:\n      users: bob\n",
-		"x.json":     `{"vhost": {"hostname": "h", "groups": {"%": {"users": "ann", "targets": "a/#, %", "remoteHosts": "*"}, "clerks": {"users": "bob"}}}}`,
-		"x.conf":     "vhost {\n hostname: h\n groups: {\n  %: {\n   users: ann\n   remoteHosts: *\n   targets: \"a/#, %\"\n  }\n  clerks: {\n   users: bob\n  }\n }\n}\n",
+		"flow.yaml":  "policy: {enableVhostPolicy: yes}\nvhost:\n- hostname: h\n  groups:\n    %: {users: ann, targets: \"a/#, %\", remoteHosts: \"*\"}\n    clerks: {users: bob}\n",
+		"block.yaml": "policy: {enableVhostPolicy: yes}\nvhost:\n- hostname: h\n  groups:\n    %:\n      users: ann\n      remoteHosts: \"*\"\n      targets: a/#, %\n    clerks:\n      users: bob\n",
+		"x.json":     `{"policy": {"enableVhostPolicy": true}, "vhost": {"hostname": "h", "groups": {"%": {"users": "ann", "targets": "a/#, %", "remoteHosts": "*"}, "clerks": {"users": "bob"}}}}`,
+		"x.conf":     "policy {\n enableVhostPolicy: yes\n}\nvhost {\n hostname: h\n groups: {\n  %: {\n   users: ann\n   remoteHosts: *\n   targets: \"a/#, %\"\n  }\n  clerks: {\n   users: bob\n  }\n }\n}\n",
 	}
 	for _, group := range strings.Fields("secretaries password-reset discrete-io top-secret reset-password passwords passport") {
 		for file, layout := range layouts {

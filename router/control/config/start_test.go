@@ -18,11 +18,11 @@ func TestMistakesOfTheStart(t *testing.T) {
 		"listener {\nhost: ::1\nsocketAddressFamily: IPv4\n}\n":                      "3:22: error: socketAddressFamily is IPv4, but host is an IPv6 address",
 		"listener {\nhost: ::\nsocketAddressFamily: IPv4\nallowInsecure: yes\n}\n":   "",
 
-		"listener {\nhost: *\n}\n":                                                                                                    "2:7: error: host must be a host name or IP address, but is \"*\"; use 0.0.0.0 for all",
-		"address {\nprefix: topic://orders/created\n}\n":                                                                              `2:9: error: prefix "topic://orders/created" is a URL`,
-		policy + group("sourcePattern: a..b"):                                                                                         `9:16: error: sourcePattern must have only one . or / between words, but is "a..b"`,
-		policy + strings.Replace(group(""), "remoteHosts: *", "remoteHosts: 10.0.0.0/33", 1):                                          `8:14: error: remoteHosts: "10.0.0.0/33" is not an IP address`,
-		strings.Replace(group(""), "remoteHosts: *", "remoteHosts: 10.0.0.0/33", 1):                                                   "", // the rules are not in force
+		"listener {\nhost: *\n}\n":                                                           "2:7: error: host must be a host name or IP address, but is \"*\"; use 0.0.0.0 for all",
+		"address {\nprefix: topic://orders/created\n}\n":                                     `2:9: error: prefix "topic://orders/created" is a URL`,
+		policy + group("sourcePattern: a..b"):                                                `9:16: error: sourcePattern must have only one . or / between words, but is "a..b"`,
+		policy + strings.Replace(group(""), "remoteHosts: *", "remoteHosts: 10.0.0.0/33", 1): `8:14: error: remoteHosts: "10.0.0.0/33" is not an IP address`,
+		strings.Replace(policy, "yes", "no", 1) + strings.Replace(group(""), "remoteHosts: *", "remoteHosts: 10.0.0.0/33", 1):         "", // the rules are not in force
 		policy + "vhost {\nhostname: Shop.example\n}\nvhost {\nhostname: b\naliases: shop.example.\n}\n":                              `8:11: error: the vhost on line 4 already has the name "shop.example"`,
 		strings.Replace(policy, "}", "enableVhostNamePatterns: yes\n}", 1) + "vhost {\nhostname: a\naliases: a..b\n}\n":               `7:10: error: aliases must have only one . or / between words`,
 		strings.Replace(policy, "}", "enableVhostNamePatterns: yes\n}", 1) + "vhost {\nhostname: #.*\n}\nvhost {\nhostname: *.#\n}\n": `9:11: error: "*.#" matches the same hosts as the vhost on line 5`,

@@ -51,6 +51,8 @@ func TestWhichStoredMeshASiteUses(t *testing.T) {
 	const conflict = `prefix "new" matches the same addresses as prefix "new" in mesh configuration m.yaml:1; change one of them`
 	const keeps = "warning: the router keeps version OLD of the mesh configuration, because the newest version cannot be used here: "
 	check("address: {prefix: own}", "own")
+	check("vhost: {hostname: a}", "site.yaml:4:1: error: enableVhostPolicy is not set, so the vhosts are ignored and every client can use every address; "+
+		"set enableVhostPolicy: yes in a policy section, or enableVhostPolicy: no if this is intended")
 
 	publish(received(t, "m.yaml", "address: {prefix: old}").Encode())
 	applied = version

@@ -97,7 +97,7 @@ func TestOneLoginForTwoTenants(t *testing.T) {
 		{pinned(certificates, certificates), tenant + open, unlisted},
 		{pinned(passwords, passwords), open, "can leave their tenant"},
 		{pinned("sslProfile: tls, "+passwords, "sslProfile: tls, saslUsersFile: others"), tenant + open, ""},
-		{pinned("", ""), tenant + open, ""},
+		{pinned("allowInsecure: yes", "allowInsecure: yes"), tenant + open, ""},
 	} {
 		text := fmt.Sprintf(`
 oauthProvider:
@@ -111,8 +111,10 @@ policy: {enableVhostPolicy: true}
 vhost: [{hostname: acme, %s}, {hostname: beta, %s}]
 `, c.listeners, tenant+with(staff, "{staff", "{$admins: {users: root, remoteHosts: '*'}, staff"), c.beta)
 		cfg, problems := LoadText("x.yaml", text, Options{Elsewhere: true})
-		if cfg == nil {
+		if refused := c.want == claimed; refused != (cfg == nil) || (refused && !strings.Contains(problems.Error(), c.want)) {
 			t.Fatal(text, problems)
+		} else if refused {
+			continue
 		}
 		if got := cfg.Warnings.Error(); !strings.Contains(got, c.want) || (cfg.UnconfinedTenants() == nil) != (c.want == "") {
 			t.Errorf("%sgot %q, want %q", text, got, c.want)

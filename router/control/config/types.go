@@ -34,6 +34,8 @@ type Config struct {
 	Local *localSections `json:"-"`
 
 	GeneratedID bool `json:"-"` // Router.ID was generated, because it was not configured
+
+	PolicyOmitted bool `json:"-"` // enableVhostPolicy says neither yes nor no; see IgnoredVhosts
 }
 
 // entityTypes lists the section types of a configuration. Each type comes after the types that it can refer to.

@@ -12,8 +12,8 @@ import (
 
 func TestSizesTakeSuffixes(t *testing.T) {
 	c := load(t, "a.yaml", `
-listener: {maxFrameSize: 64Ki}
-policy: {maxMessageSize: 1Mi}
+listener: {host: localhost, maxFrameSize: 64Ki}
+policy: {enableVhostPolicy: yes, maxMessageSize: 1Mi}
 vhost: {hostname: v, maxMessageSize: 2M, groups: {g: {maxMessageSize: 1k, maxFrameSize: 4Gi, maxSessionWindow: 1GiB}}}`)
 	g := c.Vhosts[0].Groups[0]
 	got := fmt.Sprint(c.Listeners[0].MaxFrameSize, c.Policy.MaxMessageSize, c.Vhosts[0].MaxMessageSize, g.MaxMessageSize, g.MaxFrameSize, g.MaxSessionWindow)
@@ -71,7 +71,7 @@ func TestEmptyText(t *testing.T) {
 		`listener: {authenticatePeer: ""}`: false, `listener: {saslMechanisms: " "}`: false, `listener: {policyVhost: ""}`: false,
 		`sslProfile: {name: p, crlFile: ""}`: false, `binding: {exchangeName: "", nextHopAddress: a}`: false,
 		`vhost: {hostname: v, groups: {g: {maxSenders: ~}}}`: false,
-		`listener: {host: ""}`:                               true, `policy: {defaultVhost: ""}`: true, `vhost: {hostname: v, groups: {g: {sources: ""}}}`: true,
+		`listener: {host: "", allowInsecure: yes}`:           true, `policy: {defaultVhost: ""}`: true, "policy: {enableVhostPolicy: yes}\n" + `vhost: {hostname: v, groups: {g: {sources: ""}}}`: true,
 	} {
 		if c, problems := LoadText("a.yaml", text+"\nrouter:\n  id: r\n", Options{}); (c != nil) != valid {
 			t.Errorf("%s: %v", text, problems)

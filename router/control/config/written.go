@@ -185,8 +185,12 @@ func jsonText(text string) string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// LoadAs is Load of one file that would have another text.
+// LoadAs is Load of one file that would have another text. With Options.Migrating, it may be a file for "sluice mesh apply".
 func LoadAs(path, text string, opts Options) (*Config, Problems) {
 	r := new(reporter)
-	return assemble(expand(parseText(path, text, r), r), opts, r)
+	sections := expand(parseText(path, text, r), r)
+	if opts.Migrating && onlyForMesh(sections) {
+		return loadMeshAlone(path, sections, r)
+	}
+	return assemble(sections, opts, r)
 }

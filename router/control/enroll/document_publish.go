@@ -47,7 +47,7 @@ func (d Dir) Publish(draft Draft) (version int64, err error) {
 		}
 		version = nextVersion(draft.Base, time.Now())
 		payload := documentPayload{
-			Version: version, Previous: draft.Base, Rollback: draft.Rollback,
+			Version: version, Previous: draft.Base, Rollback: draft.Rollback, Checked: true,
 			Content: draft.Content, Users: draft.Users, UsersDigest: usersDigest(draft.Verifiers),
 		}
 		doc, err := a.signDocument(payload, draft.Verifiers)

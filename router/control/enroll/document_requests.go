@@ -110,7 +110,7 @@ func (k *documentKeeper) servePreview(_ context.Context, q overlay.Request) ([]b
 	}
 	status, _ := k.member.DocumentStatus()
 	a := SiteAnswer{DocumentStatus: DocumentStatus{Version: status.Version, Newest: k.current().Newest().version()}}
-	draft := &Document{documentPayload: documentPayload{Content: q.Body}}
+	draft := &Document{documentPayload: documentPayload{Content: q.Body, Checked: true}}
 	if len(q.Secret) > 0 {
 		draft.Verifiers = q.Secret
 	}

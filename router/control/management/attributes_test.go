@@ -30,7 +30,7 @@ var minimalEntities = map[string]attributes{
 	"sslProfile":        {"name": "e", "certFile": "a.pem", "privateKeyFile": "a.pem", "caCertFile": "a.pem"},
 	"authServicePlugin": {"name": "e", "host": "localhost"},
 	"oauthProvider":     {"name": "e", "issuer": "https://idp.invalid", "audiences": "a"},
-	"listener":          {"name": "e", "sslProfile": "other", "saslMechanisms": "EXTERNAL", "role": "route-container"},
+	"listener":          {"name": "e", "host": "localhost", "sslProfile": "other", "saslMechanisms": "EXTERNAL", "role": "route-container"},
 	"connector":         {"name": "e", "role": "route-container", "websocket": true, "tunnelSslProfile": "other"},
 	"proxyProfile":      {"name": "e", "host": "localhost", "port": "3128", "username": "u"},
 	"address":           {"name": "e", "prefix": "a"},
@@ -46,7 +46,7 @@ var minimalEntities = map[string]attributes{
 var meshEntities = map[string]attributes{
 	"meshDir":       {"name": "e"},
 	"acceptEdges":   {"name": "e", "role": "inter-router", "sslProfile": "mesh", "saslMechanisms": "EXTERNAL"},
-	"meshClients":   {"name": "e", "sslProfile": "mesh", "requireSsl": true},
+	"meshClients":   {"name": "e", "host": "localhost", "sslProfile": "mesh", "requireSsl": true},
 	"discoverSites": {"name": "e", "role": "inter-router", "sslProfile": "mesh"},
 }
 
@@ -184,6 +184,9 @@ func loadFile(t *testing.T, section string, a attributes) *config.Config {
 	}
 	if strings.HasSuffix(t.Name(), ".deadLetterAddress") {
 		doc = append(doc, [2]any{"address", attributes{"prefix": "sample", "workQueue": true}})
+	}
+	if section == "vhost" {
+		doc = append(doc, [2]any{"policy", attributes{"enableVhostPolicy": false}})
 	}
 	if a["saslPlugin"] != nil {
 		delete(a, "saslMechanisms") // it cannot check EXTERNAL

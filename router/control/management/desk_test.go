@@ -320,7 +320,7 @@ func TestRoles(t *testing.T) {
 		f := newFake(t)
 		f.self.Mode = mode
 		for _, typ := range []string{"listener", "connector"} {
-			_, text, _ := ask(t, NewDesk(f), properties("operation=CREATE, name=x, type=..."+typ), m("port", "7", "role", "inter-router"))
+			_, text, _ := ask(t, NewDesk(f), properties("operation=CREATE, name=x, type=..."+typ), m("host", "127.0.0.1", "port", "7", "role", "inter-router"))
 			if !strings.HasPrefix(text, want) {
 				t.Errorf("%s: %s", mode, text)
 			}
@@ -337,7 +337,7 @@ func TestRoles(t *testing.T) {
 func TestRouterRefuses(t *testing.T) {
 	f := newFake(t)
 	f.refuse = fmt.Errorf("cannot listen on 127.0.0.1:1: address already in use")
-	if status, text, _ := ask(t, NewDesk(f), properties("operation=CREATE, name=x, type=...listener"), m("port", "1")); status != 400 || text != f.refuse.Error() {
+	if status, text, _ := ask(t, NewDesk(f), properties("operation=CREATE, name=x, type=...listener"), m("host", "127.0.0.1", "port", "1")); status != 400 || text != f.refuse.Error() {
 		t.Errorf("%d %s", status, text)
 	}
 }

@@ -355,7 +355,7 @@ func TestTranscriptOfEndpoints(t *testing.T) {
 		x.find("listener", "name=listener/[::1]:0")
 		x.create("listener", "host", "127.0.0.1", "port", "1")
 		x.create("listener", "host", "127.0.0.1", "port", "1")
-		x.create("listener", "name", "web", "port", "2")
+		x.create("listener", "name", "web", "host", "127.0.0.1", "port", "2")
 		x.create("listener", "port", "2", "role", "inter-router", "host", "127.0.0.1", "maxFrameSize", "many")
 		x.create("listener", "port", "2", "sslProfile", "missing")
 		x.create("listener", "port", "2", "saslPlugin", "missing")

@@ -17,8 +17,8 @@ func TestWarningsAboutWhatIsMade(t *testing.T) {
 		body []any
 		want string // empty: no warning
 	}{
-		{"listener", []any{"host", "0.0.0.0", "port", "7"}, "LISTENER 0.0.0.0:7 IS OPEN TO EVERYONE: clients can send and receive messages without a login; set authenticatePeer: yes, or allowInsecure: yes if this is intended"},
-		{"listener", []any{"host", "::", "port", "7"}, "LISTENER [::]:7 IS OPEN TO EVERYONE"},
+		{"listener", []any{"host", "0.0.0.0", "port", "7", "authenticatePeer", false}, "LISTENER 0.0.0.0:7 IS OPEN TO EVERYONE: clients can send and receive messages without a login; set authenticatePeer: yes, or allowInsecure: yes if this is intended"},
+		{"listener", []any{"host", "::", "port", "7", "authenticatePeer", false}, "LISTENER [::]:7 IS OPEN TO EVERYONE"},
 		{"listener", []any{"host", "0.0.0.0", "port", "7", "allowInsecure", true}, ""},
 		{"listener", []any{"host", "127.0.0.1", "port", "7"}, ""},
 		{"listener", []any{"host", "127.0.0.1", "port", "7", "sslProfile", "old"}, "sslProfile \"old\" has no certificate"},

@@ -230,7 +230,11 @@ func TestBook_PolicyOfTenantsIsNotLostByAccident(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := b.load(configOf(t, c.after)); (err != nil) != c.refused {
+		after, problems := config.LoadText("a.yaml", c.after, config.Options{})
+		if err = problems.Err(); err == nil {
+			err = b.load(after)
+		}
+		if (err != nil) != c.refused {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

@@ -199,6 +199,16 @@ func (s *Store) File() *config.Config {
 	return s.file
 }
 
+// AccessRules returns the running entities that decide who gets which rights, including the entities that management has created.
+// It must not be called before the first load.
+func (s *Store) AccessRules() *config.Config {
+	file := s.File()
+	return &config.Config{
+		Policy: file.Policy, PolicyOmitted: file.PolicyOmitted, Listeners: s.Listeners.Values(), Vhosts: s.Vhosts.Values(),
+		Providers: s.Providers.Values(), AuthServices: s.AuthServices.Values(), SSLProfiles: s.SSLProfiles.Values(),
+	}
+}
+
 // Configs returns the configuration that was last loaded, and the one that runs.
 func (s *Store) Configs() (file, running *config.Config) {
 	s.mu.RLock()

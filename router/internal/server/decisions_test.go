@@ -122,6 +122,7 @@ func TestNearbyPeers(t *testing.T) {
 func TestLimitsOfAConnection(t *testing.T) {
 	s := &Server{taps: new(tap.Taps)}
 	l := load(t, `listener {
+host: localhost
 linkCapacity: 10
 initialCredit: 2
 linkBytes: 400000

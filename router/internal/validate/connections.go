@@ -13,6 +13,12 @@ func (c checker) checkListener(tx *store.Tx, l *config.Listener) error {
 	if err := c.checkListenerTLS(tx, l); err != nil {
 		return err
 	}
+	if l.OpenByOmission() {
+		return fmt.Errorf("anyone who can reach %s could connect without a login; set AuthenticatePeer, or AllowInsecure if this is intended", l.Address())
+	}
+	if err := c.checkSharedGroups(tx, func(after *config.Config) { after.Listeners = values(c.store.Listeners.Result(tx)) }); err != nil {
+		return err
+	}
 	if l.HandshakeTimeout < 0 {
 		return fmt.Errorf("HandshakeTimeout is %v; use a positive duration, or 0 for the default", l.HandshakeTimeout)
 	}

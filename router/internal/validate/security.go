@@ -86,7 +86,36 @@ func (c checker) checkVhost(tx *store.Tx, v *config.Vhost) error {
 			return fmt.Errorf("group %q %w", g.Name, err)
 		}
 	}
+	return c.checkSharedGroups(tx, func(after *config.Config) { after.Vhosts = values(c.store.Vhosts.Result(tx)) })
+}
+
+// checkSharedGroups refuses a management request after which a group of a login would open two tenants. The loader checks
+// that for files. A mesh configuration of an earlier release may already have such groups, so only new ones count.
+// The function change makes the request's change in a copy of the running rules.
+func (c checker) checkSharedGroups(tx *store.Tx, change func(*config.Config)) error {
+	if tx.File != nil {
+		return nil
+	}
+	before := c.store.AccessRules()
+	if len(before.Providers)+len(before.AuthServices) == 0 { // no login names groups
+		return nil
+	}
+	after := *before
+	change(&after)
+	known := before.SharedGroups()
+	for _, p := range after.SharedGroups() {
+		if !slices.ContainsFunc(known, func(old config.Problem) bool { return old.Text == p.Text }) {
+			return errors.New(p.Text)
+		}
+	}
 	return nil
+}
+
+func values[T any](entities []*store.Entity[T]) (list []T) {
+	for _, e := range entities {
+		list = append(list, e.Value)
+	}
+	return list
 }
 
 func checkGroup(v *config.Vhost, g *config.Group) error {

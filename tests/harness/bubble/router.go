@@ -130,7 +130,7 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 		c.Providers, o.Listener.OAuthProvider = []config.OAuthProvider{p}, p.Name
 	}
 	for _, role := range []config.Role{config.RoleNormal, config.RoleRouteContainer, config.RoleInterRouter, config.RoleEdge} {
-		l := config.Listener{Limits: o.Limits, Host: id, Port: string(role), Role: role, Cost: 1}
+		l := config.Listener{Limits: o.Limits, Host: id, Port: string(role), Role: role, Cost: 1, DeclaredOpen: true}
 		if role == config.RoleNormal {
 			l = over(o.Listener, l)
 		} else if mode != config.Interior && role != config.RoleRouteContainer {

@@ -63,6 +63,17 @@ func unconfinedTenants(s *Snapshot) []finding {
 	})
 }
 
+func ignoredVhosts(s *Snapshot) []finding {
+	if s.IgnoredVhosts == nil {
+		return nil
+	}
+	return s.aboutRouter(measure.Problem{
+		Text:    fmt.Sprintf("at router %s, %s", s.ID, s.IgnoredVhosts.Text),
+		Advice:  "At a site, add that line to the mesh configuration, and apply it. See the vhosts",
+		Command: "sluice stat vhosts",
+	})
+}
+
 func shortMemory(s *Snapshot) []finding {
 	if s.Memory.Throttled == 0 {
 		return nil

@@ -30,6 +30,7 @@ var rules = []rule{
 	{kind: measure.Crashed, find: crash, heading: "Router %s crashed"},
 	{kind: measure.FailedReload, find: failedReload, heading: "Reload of router %s failed"},
 	{kind: measure.UnconfinedTenant, find: unconfinedTenants, heading: "Router %s does not confine its tenants"},
+	{kind: measure.IgnoredVhosts, find: ignoredVhosts, heading: "Router %s ignores its access rules"},
 	{kind: measure.ShortMemory, find: shortMemory, heading: "Router %s is short of memory"},
 	{kind: measure.CertificateEnds, find: certificates, heading: "Certificate of sslProfile %q needs attention"},
 

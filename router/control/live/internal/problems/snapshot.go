@@ -37,6 +37,7 @@ type Snapshot struct {
 	OverdueClients []enroll.Site // only at the CA's site
 	UnsavedCRL     bool
 	Unconfined     *config.Problem // nil unless a tenant can leave its address space
+	IgnoredVhosts  *config.Problem // nil unless there are vhosts, and enableVhostPolicy is not set
 
 	// Other routers, and brokers.
 	Revoked       bool // the mesh's CA has revoked this site

@@ -118,12 +118,13 @@ func TestWordingAboutTheRouter(t *testing.T) {
 	early := []tlsprofile.Expiry{{Profile: "mesh", Part: "own", Notice: start.Add(300 * day), End: start.Add(365 * day)}}
 	wantWording(t, "router.txt",
 		situation{"faults of the process", Snapshot{
-			Crash:        &measure.Crash{Time: ago(3600), Found: ago(60), Cause: "nil map", File: "crash.txt"},
-			FailedReload: &FailedReload{Since: ago(5), Why: "line 1\nline 2"},
-			Unconfined:   &config.Problem{Text: "a tenant can leave"},
-			Memory:       Memory{Throttled: 2, Peers: []string{"app"}, Heaviest: "app (5 MiB)"},
-			JobOwners:    []JobOwner{{User: "bob", Bytes: 3 << 19}, {Tenant: "acme/", User: "eve", Bytes: 4 << 20}},
-			UnsavedCRL:   true,
+			Crash:         &measure.Crash{Time: ago(3600), Found: ago(60), Cause: "nil map", File: "crash.txt"},
+			FailedReload:  &FailedReload{Since: ago(5), Why: "line 1\nline 2"},
+			Unconfined:    &config.Problem{Text: "a tenant can leave"},
+			IgnoredVhosts: &config.Problem{Text: "enableVhostPolicy is not set"},
+			Memory:        Memory{Throttled: 2, Peers: []string{"app"}, Heaviest: "app (5 MiB)"},
+			JobOwners:     []JobOwner{{User: "bob", Bytes: 3 << 19}, {Tenant: "acme/", User: "eve", Bytes: 4 << 20}},
+			UnsavedCRL:    true,
 		}},
 		situation{"an old crash", Snapshot{Crash: &measure.Crash{Found: start.Add(-day)}}},
 		situation{"certificates", Snapshot{

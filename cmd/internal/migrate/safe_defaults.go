@@ -1,0 +1,48 @@
+package migrate
+
+import (
+	"crypto/tls"
+	"slices"
+
+	"sluice/router/access"
+	"sluice/router/address"
+	"sluice/router/control/config"
+)
+
+// metricsChanges and accessChanges are the differences from both Qpid Dispatch and sluice 0.8 that no added line undoes.
+var (
+	metricsChanges = []difference{
+		{both(when(hasPolicy), listeners(func(l *config.Listener) bool {
+			return l.HTTP && l.Metrics && l.WebSockets && l.Reachable() && !l.AuthenticatePeer && !l.MultiTenant
+		})),
+			"At a port for WebSocket clients, other hosts get /metrics only if the policy lets the user anonymous use $management.",
+			"Scrape " + monitoringListener},
+	}
+	accessChanges = []difference{
+		{when(func(c *config.Config) bool { return !c.Policy.Enabled && admitsRemoteUsers(c) }),
+			"Users on other hosts can only read through management, and cannot tap.",
+			"To let operators make changes, enable a vhost policy, and add $management to the targets of their group."},
+		{both(when(admitsRemoteUsers), groups(managesByWildcard)),
+			"A wildcard in targets lets users on other hosts read through management, but not make changes.",
+			"If the group is for operators, add $management to its targets."},
+	}
+)
+
+// admitsRemoteUsers reports whether users on other machines can log in with credentials other than those of a mesh. A
+// configuration without listeners is for the sites of a mesh, any of which may have such users.
+func admitsRemoteUsers(c *config.Config) bool {
+	return len(c.Listeners) == 0 || slices.ContainsFunc(c.Listeners, func(l config.Listener) bool {
+		hasUsers := l.UsersFile()+l.SASLPlugin+l.OAuthProvider != "" || (l.ClientAuth() != tls.NoClientCert && !usesMesh(c, &l))
+		return l.Reachable() && l.Role != config.RoleInterRouter && (!l.HTTP || l.WebSockets) && hasUsers
+	})
+}
+
+func usesMesh(c *config.Config, l *config.Listener) bool {
+	return slices.ContainsFunc(c.SSLProfiles, func(p config.SSLProfile) bool { return p.Name == l.SSLProfile && p.MeshDir != "" })
+}
+
+// managesByWildcard reports whether only a wildcard gives a group access to management.
+func managesByWildcard(g *config.Group) bool {
+	targets, _ := access.NewNames(g.Targets, g.TargetPatterns) // the loader has reported errors
+	return !g.ManagementForAll && !g.ReadOnlyManagement && targets.MaySend(address.Management, "") && !targets.NamesManagement()
+}

@@ -1,0 +1,111 @@
+package migrate
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/router/control/config"
+	"sluice/router/control/enroll"
+)
+
+func upgrade(t *testing.T, name, text string) *Plan {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), name)
+	write(t, file, text)
+	p, err := NewUpgrade(file, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// A migrated file behaves as it did before the defaults were safe, and the report names each line that was needed for that.
+func TestFormerDefaultsAreWrittenOut(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write(t, "users", "alice:{plain}pw\n")
+	if err := enroll.Dir("ca").Init("A", enroll.Address{Host: "a", Port: "1"}, 9000*time.Hour, nil); err != nil {
+		t.Fatal(err)
+	}
+	const (
+		profile = "sslProfile: {name: s, certFile: ca/site.pem, privateKeyFile: ca/site.key, caCertFile: ca/ca.pem}\n"
+		login   = "authenticatePeer: no"
+		tls     = "requireSsl: no"
+		policy  = "enableVhostPolicy: no"
+	)
+	for text, added := range map[string][]string{
+		"listener: {host: localhost, sslProfile: s}":                             nil,
+		"listener: {allowInsecure: yes, sslProfile: s}":                          nil,
+		"listener: {authenticatePeer: no}":                                       nil,
+		"listener: {http: yes, websockets: no}":                                  nil,
+		"listener: {sslProfile: s, requireSsl: yes, saslMechanisms: EXTERNAL}":   nil,
+		"listener: [{port: 1}, {port: 2, http: yes}]":                            {login, login},
+		"listener: {saslUsersFile: users}":                                       {login},
+		"listener: {sslProfile: s, saslMechanisms: EXTERNAL}":                    {tls, login},
+		"listener: {sslProfile: s, saslUsersFile: users, authenticatePeer: yes}": {tls},
+		"vhost: {hostname: a}":                                                   {policy},
+		"vhost: {hostname: a}\npolicy: {maxConnections: 5}\nlistener: {}":        {policy, login},
+	} {
+		p := upgrade(t, "old.yaml", profile+text)
+		c, problems := config.LoadText("new.conf", p.Text, config.Options{})
+		if c == nil || len(p.Open) != len(added) || strings.Count(p.Text, "leaves a door open") != len(added) {
+			t.Fatalf("%s: %v %v\n%q\n%s", text, p.Mistakes, problems, p.Open, p.Text)
+		}
+		for _, line := range added {
+			if !strings.Contains(p.Text, line+"\n") || !strings.Contains(strings.Join(p.Open, "\n"), "added "+line+", so ") {
+				t.Errorf("%s: %s is missing in %q or in\n%s", text, line, p.Open, p.Text)
+			}
+		}
+		for _, l := range c.Listeners {
+			if l.AuthenticatePeer != strings.Contains(text, "authenticatePeer: yes") || l.RequireSSL != strings.Contains(text, "requireSsl: yes") {
+				t.Errorf("%s behaves differently:\n%s", text, p.Text)
+			}
+		}
+		if again := upgrade(t, "new.conf", p.Text); len(again.Open) > 0 || again.Config == nil {
+			t.Errorf("%s: a second migration adds %q; %v", text, again.Open, again.Mistakes)
+		}
+	}
+}
+
+// The output of "sluice mesh show" is a stored file too.
+func TestMeshConfigurationIsMigrated(t *testing.T) {
+	p := upgrade(t, "mesh.conf", "user {\n    name: ann\n}\n\nvhost {\n    hostname: a\n}\n")
+	file := filepath.Join(t.TempDir(), "mesh.conf")
+	write(t, file, p.Text)
+	m, users, problems := config.LoadMesh(file, nil)
+	if m == nil || len(users) != 1 || !strings.Contains(m.Text(), "enableVhostPolicy: no") {
+		t.Errorf("%v %v\n%s", p.Mistakes, problems, p.Text)
+	}
+}
+
+func TestUpgradeReport(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write(t, "users", "alice:{plain}pw\n")
+	const (
+		remote = "listener: {saslUsersFile: users, authenticatePeer: yes}\n"
+		group  = "policy: {enableVhostPolicy: yes}\nvhost: {hostname: v, groups: {g: {users: alice, remoteHosts: '*', %}}}\n"
+		tenant = "{hostname: %, tenant: yes, groups: {staff: {users: alice, remoteHosts: '*'}}}"
+	)
+	with := func(text, value string) string { return strings.Replace(text, "%", value, 1) }
+	for text, want := range map[string]string{
+		"listener: {host: localhost, saslUsersFile: users}":                       "",
+		"listener: {allowInsecure: yes}":                                          "",
+		remote:                                                                    "cannot tap",
+		remote + with(group, "targets: '*'"):                                      "A wildcard in targets",
+		remote + with(group, "targetPattern: '#'"):                                "A wildcard in targets",
+		remote + with(group, "targets: orders"):                                   "",
+		remote + with(group, "targets: '*, $management'"):                         "",
+		remote + with(group, "targets: '*', allowManagementChanges: no"):          "",
+		"listener: {http: yes, allowInsecure: yes}\n" + with(group, "targets: a"): "other hosts get /metrics only",
+		"listener: {http: yes, websockets: no}\n" + with(group, "targets: a"):     "",
+
+		"oauthProvider: {name: p, issuer: 'https://idp', audiences: a, groupsClaim: groups}\nlistener: {host: localhost, oauthProvider: p}\n" +
+			"policy: {enableVhostPolicy: yes}\nvhost: [" + with(tenant, "a") + ", " + with(tenant, "b") + "]": `error: a login that names the group "staff"`,
+	} {
+		p := upgrade(t, "old.yaml", text)
+		if got := strings.Join(append(p.Notice, p.Blockers...), "\n") + p.Mistakes.Error(); !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s\ngot %q, want %q", text, got, want)
+		}
+	}
+}

@@ -27,7 +27,9 @@ func (r *release) deb(p *program) error {
 	}
 	info.Section, info.Priority = "net", "optional"
 	info.Scripts.PreInstall = filepath.Join(r.root, "deploy/packages/scripts/deb-preinstall")
-	info.Contents = append(info.Contents, content(filepath.Join(r.work, "licences/copyright"), "/usr/share/doc/sluice/copyright", 0o644))
+	needrestart := content(filepath.Join(r.root, "deploy/packages/needrestart.conf"), "/etc/needrestart/conf.d/sluice.conf", 0o644)
+	needrestart.Type = files.TypeConfig
+	info.Contents = append(info.Contents, needrestart, content(filepath.Join(r.work, "licences/copyright"), "/usr/share/doc/sluice/copyright", 0o644))
 	license, err := os.ReadFile(filepath.Join(r.root, "LICENSE"))
 	if err != nil {
 		return err
@@ -48,6 +50,7 @@ func (r *release) rpm(p *program) error {
 		return err
 	}
 	info.License = "Apache-2.0"
+	info.RPM.Scripts.PostTrans = filepath.Join(r.root, "deploy/packages/scripts/rpm-posttrans")
 	info.RPM.BuildHost = "localhost" // otherwise that of the machine
 	return r.pack(info, "rpm")
 }
@@ -69,6 +72,7 @@ func (r *release) linux(p *program, format string, more map[string]string) (*nfp
 	info.Contents = files.Contents{
 		conf,
 		content(p.path, "/usr/bin/sluice", 0o755),
+		content(filepath.Join(r.root, "deploy/packages/scripts/check-services"), "/usr/libexec/sluice-check-services", 0o755),
 		content(filepath.Join(r.root, "deploy/sluice.service"), "/usr/lib/systemd/system/sluice.service", 0o644),
 		content(filepath.Join(r.root, "deploy/sluice-names.service"), "/usr/lib/systemd/system/sluice-names.service", 0o644),
 		content(filepath.Join(r.work, "completion/sluice.bash"), "/usr/share/bash-completion/completions/sluice", 0o644),

@@ -16,6 +16,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
 	"sluice/router/control/measure"
+	"sluice/router/control/policy"
 )
 
 // Process is what run does with a router.
@@ -55,6 +56,7 @@ func Run(assemble Assembler) *cli.Command {
 			"   sluice run -c base.conf -c site.yaml --log-level debug+ --log-format json",
 		Flags: append([]cli.Flag{
 			command.RepeatedFlag("config", "read the configuration from `FILE` (.conf, .yaml or .json; repeatable)", "c"),
+			&cli.BoolFlag{Name: "check", EnvVars: []string{"SLUICE_RUN_CHECK"}, DisableDefaultText: true, Usage: "report the errors that these files and options would cause, and exit"},
 			&cli.StringFlag{Name: "log-format", Value: "console", Usage: "write logs in `FORMAT`: console or json"},
 			&cli.StringFlag{Name: "crash-dir", EnvVars: []string{"SLUICE_CRASH_DIR"}, Usage: "keep crash reports in `DIR`, or none (default: the state directory of the service or user)"},
 			&cli.StringFlag{Name: "pprof", Usage: "serve Go profiles on `HOST:PORT`; HOST must be a loopback address"},
@@ -81,7 +83,14 @@ func run(c *cli.Context, assemble Assembler) error {
 		for _, p := range problems {
 			command.PrintProblem(c.App.ErrWriter, p)
 		}
+		if c.Bool("check") {
+			return command.Quietly(command.ExitFailed)
+		}
 		return command.WithStatus(command.ExitFailed, fmt.Errorf("the configuration has %s, so the router was not started", command.Plural(problems.Mistakes(), "error")))
+	}
+	if c.Bool("check") {
+		_, err := policy.NewRules(cfg.Policy, cfg.Vhosts)
+		return err
 	}
 	logs := logging.New(logging.Options{
 		Format: format, UTC: cfg.Router.TimestampsInUTC, TimeFormat: cfg.Router.TimestampFormat, Color: command.IsTerminal(c.App.ErrWriter),

@@ -132,3 +132,17 @@ func TestRouterWithoutCredentialsCannotJoin(t *testing.T) {
 		}
 	}
 }
+
+// A login that the router would imply also decides whether "helm test" needs credentials.
+func TestTokenListenerRequiresALogin(t *testing.T) {
+	all := render(t, `
+mesh: {tls: true}
+tls: {secretName: tls}
+listeners: {clients: {oauthProvider: idp, saslMechanisms: ANONYMOUS OAUTHBEARER}}
+config: "oauthProvider {\nname: idp\nissuer: https://idp.invalid\naudiences: sluice\n}"
+`)
+	checkPod(t, all, all["StatefulSet sluice"])
+	if all["Pod sluice-test"] != nil {
+		t.Error("the release has a test that cannot log in")
+	}
+}

@@ -48,7 +48,9 @@ Applies the router's rule on logins to a listener's attributes. The result is "l
 {{- define "sluice.access" -}}
 {{- $mechanisms := toString .saslMechanisms | upper -}}
 {{- $onlyHTTP := and (or (include "sluice.isTrue" .http) .httpRootDir) (regexMatch `(?i)^(false|no|off|0)$` (toString .websockets)) -}}
-{{- $stated := or (not (kindIs "invalid" .authenticatePeer)) (include "sluice.isTrue" .allowInsecure) (contains "ANONYMOUS" $mechanisms) -}}
+{{- /* Clients that send a token to $cbs also use ANONYMOUS. */ -}}
+{{- $anonymous := and (contains "ANONYMOUS" $mechanisms) (not .oauthProvider) -}}
+{{- $stated := or (not (kindIs "invalid" .authenticatePeer)) (include "sluice.isTrue" .allowInsecure) $anonymous -}}
 {{- if or $stated $onlyHTTP (include "sluice.isLoopback" .) -}}
 {{- else if or .saslUsersFile .oauthProvider .saslPlugin (include "sluice.isTrue" .meshClients) (contains "EXTERNAL" $mechanisms) -}}
 login

@@ -18,6 +18,7 @@ import (
 
 	"sluice/amqp/driver"
 	"sluice/amqp/transport"
+	"sluice/router/base/platform"
 	"sluice/router/listen/websocket"
 )
 
@@ -263,7 +264,8 @@ func (l *Listener) negotiate(ctx context.Context, c net.Conn) (Peer, error) {
 func (l *Listener) handshakeFailed(c net.Conn, err error) {
 	log := l.throttled("TLS handshake failed")
 	text, line := "TLS handshake failed", log.Warn()
-	if errors.Is(err, io.EOF) { // as browsers do while they ask whether to trust the certificate
+	// Browsers disconnect while they ask whether to trust the certificate. A peer that closes with unread data causes a reset.
+	if errors.Is(err, io.EOF) || errors.Is(err, platform.ErrConnReset) {
 		text, line = "the client disconnected during the TLS handshake", log.Info()
 	} else if why := err.Error(); strings.HasPrefix(why, "remote error") && strings.Contains(why, "certificate") {
 		text += ": the client does not trust this router's certificate"

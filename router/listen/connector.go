@@ -80,6 +80,8 @@ type Connector struct {
 	Unneeded func() string
 	// Expected, if not nil, is asked after each failure. An expected one is no warning.
 	Expected func(error) bool
+	// Brief, if not nil, is asked after each failure, before Expected. If the cause will pass in a moment, the back-off starts anew.
+	Brief func(error) bool
 
 	reachedSelf, noSuchHost atomic.Bool // see Status
 
@@ -266,6 +268,9 @@ func (c *Connector) Run(ctx context.Context) {
 			}
 		}
 		c.set("FAILED", err.Error())
+		if c.Brief != nil && c.Brief(err) {
+			pause = firstPause
+		}
 		wait := pause - time.Duration(rand.Int64N(int64(pause)/2))
 		expected := c.Expected != nil && c.Expected(err)
 		e := c.Log.Debug()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -29,6 +30,7 @@ type mesh struct {
 	*testing.T
 	root    string
 	ports   sync.Map
+	slowed  atomic.Value // []string; see blockOverlay
 	routers map[string]*router.Router
 	logs    map[string]*logging.Logs // of the routers that need one
 }
@@ -115,7 +117,7 @@ func (m *mesh) start(name string, edits ...string) {
 	if c == nil {
 		m.Fatal(problems)
 	}
-	r, err := router.Start(router.Options{Config: c, Sockets: m, Logs: m.logs[name]})
+	r, err := router.Start(router.Options{Config: c, Sockets: siteSockets{m, name}, Logs: m.logs[name]})
 	m.ok(err)
 	m.routers[name] = r
 	m.Cleanup(func() { _ = r.Close() })

@@ -27,6 +27,9 @@ type Mesh struct {
 	Verifiers []byte // password verifiers as a users file; nil without users, or at an edge site without --users
 	Unchecked bool   // an earlier release has applied it, and did not refuse unsafe access rules
 
+	// AccessVersion is the newer version from which the policy and the users are, or 0. See WithAccessOf.
+	AccessVersion int64
+
 	content meshContent
 }
 

@@ -14,6 +14,7 @@ import (
 
 const (
 	documentKind = "document" // the kind in a document's signature, and its item name in the overlay
+	usersKind    = "users"    // the item name of the password verifiers
 
 	maxContent   = 1 << 20
 	maxVerifiers = meshdir.MaxVerifiers
@@ -21,6 +22,7 @@ const (
 
 	versionLayout = "20060102150405"
 	maxVersion    = 1e14 // the year 10000
+	revisionBits  = 16   // see Document.number
 )
 
 // A Document is a version of the mesh's configuration, signed by the CA. It is immutable.
@@ -119,7 +121,7 @@ func (d *Document) version() int64 {
 }
 
 // number orders documents for the overlay.
-func (d *Document) number() uint64 { return uint64(d.Version)<<16 | uint64(d.Revision) }
+func (d *Document) number() uint64 { return uint64(d.Version)<<revisionBits | uint64(d.Revision) }
 
 // LacksVerifiers reports whether the document has users, but this site does not have their verifiers.
 func (d *Document) LacksVerifiers() bool { return d.UsersDigest != nil && d.Verifiers == nil }

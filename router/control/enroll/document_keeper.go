@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sluice/router/control/enroll/internal/overlay"
@@ -21,7 +22,8 @@ const (
 
 // A Configurable is the router that a Member configures. Calls may be concurrent.
 type Configurable interface {
-	// ApplyDocument puts a document in force completely, or not at all. It is cheap if the document is in force already. A
+	// ApplyDocument puts a document in force completely. If that fails, it still puts the document's policy and users in
+	// force, or else returns an error that wraps ErrOldAccess. It is cheap if the document is in force already. A
 	// router that is shutting down returns an error that wraps context.Canceled.
 	ApplyDocument(Dir, *Document) error
 	// PreviewDocument returns what ApplyDocument would do, or the error that it would fail with.
@@ -44,11 +46,16 @@ type documentKeeper struct {
 	member *Member
 	wake   chan struct{}
 
+	oldAccess atomic.Bool // the newest document has failed with ErrOldAccess
+
 	mu      sync.Mutex // guards the fields below; never held during I/O
 	docs    Documents
 	status  DocumentStatus
 	changed chan struct{} // closed after each round
 	lagging []LaggingSite // only at the CA
+
+	settled  int64 // see Versions.Document
+	complete bool  // the last round has not waited for password verifiers
 }
 
 // newDocumentKeeper reads the site's documents, and registers their items and request handlers with the member's overlay.
@@ -59,10 +66,11 @@ func newDocumentKeeper(m *Member) (*documentKeeper, error) {
 	if k.docs, err = m.dir.readDocuments(l, k.entitled()); err != nil {
 		return nil, err
 	}
+	k.settled = k.docs.applied
 	// A restored CA may be able to get its documents back only from edge sites. That is safe, because they cannot forge a
 	// document.
 	m.node.Spread(overlay.Item{Name: documentKind, MaxSize: maxEnvelope, FromEdges: true, Current: k.offerDocument, Accept: k.acceptDocument})
-	m.node.Spread(overlay.Item{Name: "users", MaxSize: maxVerifiers, FromEdges: true, Secret: true, Current: k.offerVerifiers, Accept: k.acceptVerifiers})
+	m.node.Spread(overlay.Item{Name: usersKind, MaxSize: maxVerifiers, FromEdges: true, Secret: true, Current: k.offerVerifiers, Accept: k.acceptVerifiers})
 	m.node.Handle(previewKind, overlay.Handler{Serve: k.servePreview})
 	m.node.Handle(statusKind, overlay.Handler{Serve: k.serveStatus})
 	return k, nil
@@ -186,8 +194,16 @@ func (k *documentKeeper) round(ctx context.Context) bool {
 	if ctx.Err() != nil || errors.Is(refusal, context.Canceled) {
 		return true
 	}
+	if old := errors.Is(refusal, ErrOldAccess); !errors.Is(refusal, errNoVerifiers) && k.oldAccess.Swap(old) != old && old {
+		k.member.opts.OnOldAccess()
+	}
 	k.mu.Lock()
 	k.docs.applied = max(k.docs.applied, version)
+	k.settled = max(k.settled, version)
+	k.complete = !errors.Is(refusal, errNoVerifiers)
+	if k.complete {
+		k.settled = docs.Newest().Version
+	}
 	k.mu.Unlock()
 	if _, err := k.store(); err != nil && refusal == nil {
 		refusal = fmt.Errorf("it cannot be stored, so a restart would lose it: %s", files.Reason(err))

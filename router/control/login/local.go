@@ -2,6 +2,7 @@ package login
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"sluice/amqp/sasl"
@@ -41,6 +42,9 @@ type Passwords struct {
 	Users *auth.Users       // nil without a file
 	Mesh  func() *MeshUsers // nil without meshClients
 	Queue *auth.Queue
+
+	// CatchingUp reports whether the site may be about to get newer users. It is nil without meshClients.
+	CatchingUp func() bool
 }
 
 // A passwordCheck applies Passwords to one login, with the mesh's users as they were when the mechanisms were offered.
@@ -91,6 +95,26 @@ func (c passwordCheck) ended(users *auth.Users, name string, ok bool) {
 	}
 }
 
+var errTooEarly = fmt.Errorf("the site may not have the mesh's newest users yet; %w", sasl.ErrBusy)
+
+// tooEarly reports whether a failed login may have failed only because it was checked against outdated users of the mesh.
+func (p Passwords) tooEarly(c passwordCheck, name string) bool {
+	if c.mesh == nil || (c.file != nil && has(c.file, name)) {
+		return false
+	}
+	return p.CatchingUp() || p.Mesh() != c.mesh
+}
+
+// conclude records the result of a password check, and returns the error for the SASL outcome.
+func (p Passwords) conclude(c passwordCheck, users *auth.Users, name string, ok bool, err error) error {
+	c.ended(users, name, ok)
+	if ok || err != nil || !p.tooEarly(c, name) {
+		return err
+	}
+	c.Reason = ""
+	return errTooEarly
+}
+
 func (p Passwords) offer(l *Login, mechs []sasl.ServerMechanism) []sasl.ServerMechanism {
 	c := passwordCheck{Login: l, file: p.Users}
 	if p.Mesh != nil {
@@ -106,8 +130,7 @@ func (p Passwords) offer(l *Login, mechs []sasl.ServerMechanism) []sasl.ServerMe
 			verify := login.Verify
 			login.Verify = func(ctx context.Context, response []byte, prove func(sasl.ScramKeys) bool) (string, bool, error) {
 				identity, ok, err := verify(ctx, response, prove)
-				c.ended(users, user, ok)
-				return identity, ok, err
+				return identity, ok, p.conclude(c, users, user, ok, err)
 			}
 			return login
 		}})
@@ -116,8 +139,7 @@ func (p Passwords) offer(l *Login, mechs []sasl.ServerMechanism) []sasl.ServerMe
 		mechs = append(mechs, &sasl.Plain{Verify: func(ctx context.Context, user, password string) (string, bool, error) {
 			users := c.usersFor(user)
 			identity, ok, err := p.Queue.Verify(ctx, users, auth.Login{From: l.From, User: user, Password: password})
-			c.ended(users, user, ok)
-			return identity, ok, err
+			return identity, ok, p.conclude(c, users, user, ok, err)
 		}})
 	}
 	return mechs

@@ -63,23 +63,53 @@ func merge(last *config.Config, dir enroll.Dir, d *enroll.Document) (*config.Con
 	return next, problems.Err()
 }
 
-// ApplyDocument implements enroll.Configurable.
+// ApplyDocument implements enroll.Configurable. A site that cannot use a version keeps routing with its earlier one, but must
+// not keep admitting the clients that the new version shuts out.
 func (r *Router) ApplyDocument(dir enroll.Dir, d *enroll.Document) error {
-	var known config.Problems
-	tx, err := r.Store.LoadNext(func(last *config.Config) (*config.Config, error) {
+	refusal := r.load(d, "mesh configuration applied: ", func(last *config.Config) (*config.Config, error) {
 		if m := last.Mesh; m != nil && last.MeshDir() == string(dir) {
-			if m.Version > d.Version || (m.Version == d.Version && bytes.Equal(m.Verifiers, d.Verifiers)) {
+			if max(m.Version, m.AccessVersion) > d.Version || (m.Version == d.Version && bytes.Equal(m.Verifiers, d.Verifiers)) {
 				return nil, nil
 			}
 		}
-		known = last.Warnings
 		return merge(last, dir, d)
+	})
+	if refusal == nil || errors.Is(refusal, context.Canceled) {
+		return refusal
+	}
+	err := r.load(d, "policy and users of the mesh configuration applied: ", func(last *config.Config) (*config.Config, error) {
+		m := last.Mesh
+		if last.MeshDir() != string(dir) || (m != nil && m.AccessVersion == d.Version && bytes.Equal(m.Verifiers, d.Verifiers)) {
+			return nil, nil
+		}
+		newer, err := config.DecodeMesh(d)
+		if err != nil {
+			return nil, err
+		}
+		next, problems := last.WithMesh(m.WithAccessOf(newer))
+		return next, problems.Err()
+	})
+	switch {
+	case errors.Is(err, context.Canceled):
+		return err
+	case err != nil:
+		return fmt.Errorf("%w; %w", refusal, enroll.ErrOldAccess)
+	}
+	return refusal
+}
+
+// load puts the result of next in force, unless that is nil, and logs the changes after a heading.
+func (r *Router) load(d *enroll.Document, heading string, next func(last *config.Config) (*config.Config, error)) error {
+	var known config.Problems
+	tx, err := r.Store.LoadNext(func(last *config.Config) (*config.Config, error) {
+		known = last.Warnings
+		return next(last)
 	})
 	if errors.Is(err, store.ErrClosed) {
 		return fmt.Errorf("%w: %w", err, context.Canceled)
 	}
 	if changes := tx.Summary(); err == nil && len(changes) > 0 {
-		logging.Notice(&r.Log).Int64("version", d.Version).Msg("mesh configuration applied: " + strings.Join(changes, "; "))
+		logging.Notice(&r.Log).Int64("version", d.Version).Msg(heading + strings.Join(changes, "; "))
 		r.logNewWarnings(tx.File.Warnings, known)
 		if r.State.Agent != nil {
 			r.State.Agent.RetryDenied()

@@ -73,6 +73,8 @@ type connection struct {
 	guest       *policy.Guest
 	looks       bool // it is "sluice stat", and has only used management; guarded by the connection's lock
 
+	site atomic.Pointer[siteVersions] // nil unless the peer is a site that has passed checkCurrent
+
 	onReserve bool // it is a client with a reserved file descriptor
 
 	// Guarded by the connection's lock.
@@ -341,6 +343,7 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 	o.Pool, o.Kind = s.state.Memory(), holderKind(c)
 	to := peers[c.Role](s, c, &cfg, limits)
 	rules := s.offerRules(c)
+	s.stateVersions(c)
 	cfg.Properties = s.openProperties(c)
 	c.Traced = limits.Trace
 	c.LogMessages = limits.LogMessages

@@ -59,8 +59,8 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 		}
 		switch {
 		case cause.Err == errTokenExpired: // no warning, since the client knew when its token would expire
-		case cause.Err.Condition == amqp.CondConnectionForced && !cause.Remote && err == nil, c.Role.BetweenRouters() && isShutdown(cause.Err):
-			// This router has closed the connection of its own accord, or another router has shut down cleanly.
+		case cause.Err.Condition == amqp.CondConnectionForced && !cause.Remote && err == nil, c.Role.BetweenRouters() && (isShutdown(cause.Err) || isBehind(cause.Err)):
+			// This router has closed the connection of its own accord, or another router has shut down cleanly or is catching up.
 			log = c.lines(s, "Connection Closed")
 			event = func() *zerolog.Event { return log.Info() }
 		case c.Driver.Conn().FramesIn > 0 || cause.Err.Condition == amqp.CondUnauthorizedAccess:

@@ -24,7 +24,7 @@ func meshUsers(t *testing.T, verifiers string) *login.MeshUsers {
 func logIn(t *testing.T, file *auth.Users, mesh *login.MeshUsers, user, password string) *login.Login {
 	l := &login.Login{
 		Listener: &config.Listener{SASLMechanisms: []string{"PLAIN"}},
-		Methods:  []login.Method{login.Passwords{Users: file, Mesh: func() *login.MeshUsers { return mesh }, Queue: auth.NewQueue()}},
+		Methods:  []login.Method{login.Passwords{Users: file, Mesh: func() *login.MeshUsers { return mesh }, Queue: auth.NewQueue(), CatchingUp: func() bool { return false }}},
 	}
 	s := l.SASL()
 	s.Begin()

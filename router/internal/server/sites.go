@@ -19,7 +19,7 @@ import (
 // revocation and discovery of sites.
 func (s *Server) prepareMember(tx *store.Tx, e *store.Entity[config.SSLProfile], p *tlsprofile.Profile) (run func(context.Context), err error) {
 	m, err := enroll.NewMember(enroll.Dir(e.Value.MeshDir), enroll.MemberOptions{
-		Profile: p, OnCRL: s.closeRevoked, Router: s.Configurable, OnRefusal: s.recordEnrolment,
+		Profile: p, OnCRL: s.closeRevoked, OnOldAccess: s.review, Router: s.Configurable, OnRefusal: s.recordEnrolment,
 		Log: s.logs.Logger(logging.Server), Throttle: s.logs.Throttle(logging.Server, "certificate request refused"),
 		Dialer:    func(site enroll.Site) listen.Dialer { return s.dialerTo(site, p) },
 		Discovers: func(without string) bool { return s.planConnectors(p.Name(), s.member(p), without).template != nil },
@@ -71,7 +71,7 @@ func (s *Server) followSite(ctx context.Context, c *connector) {
 		return
 	}
 	route := &enroll.Route{
-		Connected: func() bool { return c.Status().State == "SUCCESS" },
+		Connected: func() bool { return c.Status().State == "SUCCESS" || c.behind.Load() },
 		Unneeded:  func() bool { return c.Status().State == "UNNEEDED" || c.Unneeded() != "" },
 		Report:    func(failure string) { c.crlFailure.Store(failure) },
 		Dialer: func() (listen.Dialer, string) {

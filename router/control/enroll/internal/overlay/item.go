@@ -176,5 +176,10 @@ func (f *fetcher) fetchItem(ctx context.Context, i *item, number uint64) error {
 	if err = cmp.Or(err, answer.err()); err != nil {
 		return err
 	}
-	return f.node.accept(&i.Item, f.Site, answer.body)
+	crl, _ := f.node.opts.CRL.Current()
+	err = f.node.accept(&i.Item, f.Site, answer.body)
+	if i.lacks(number) {
+		f.reject(i.Name, rejection{number, crl})
+	}
+	return err
 }

@@ -38,8 +38,9 @@ type link struct {
 	calls       calls
 
 	// Guarded by node.mu.
-	greeted bool // the peer has sent its first frame
-	remote  state
+	greeted  bool // the peer has sent its first frame
+	remote   state
+	rejected map[string]rejection // by item
 }
 
 var errEnded = errors.New("this site has ended the connection")
@@ -59,6 +60,7 @@ func (n *Node) Serve(ctx context.Context, c net.Conn, p Peer) error {
 	l := &link{
 		Peer: p, node: n, conn: c, began: time.Now(), done: running.Done(), out: make(chan frame),
 		announceDue: make(chan struct{}, 1), fetchDue: make(chan struct{}, 1), serving: make(chan struct{}, slots),
+		rejected: map[string]rejection{},
 	}
 	if err := n.add(l); err != nil {
 		return err

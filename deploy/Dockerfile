@@ -1,8 +1,8 @@
 # Image of sluice: one static binary on nothing.
 #
 #   docker build -f deploy/Dockerfile -t sluice .
-#   docker run -p 5672:5672 sluice
-#   docker run -v $PWD/sluice.conf:/etc/sluice/sluice.conf sluice run -c /etc/sluice/sluice.conf
+#   docker run -p 5671:5671 -v "$PWD/conf:/etc/sluice:ro" sluice -c /etc/sluice/sluice.conf
+#   docker run -p 127.0.0.1:5672:5672 sluice --allow-insecure
 #
 # The memory limit of the container is respected without further settings.
 
@@ -26,7 +26,5 @@ COPY --from=build /writable /var
 ENV SLUICE_CRASH_DIR=/var/crash/sluice
 USER 65532:65532
 EXPOSE 5672 8672
-ENTRYPOINT ["/sluice"]
-# The default configuration listens on loopback, which nobody reaches in a
-# container: listen everywhere, and say so.
-CMD ["run", "--listen", "0.0.0.0:5672", "--http", "0.0.0.0:8672"]
+# See cmd/sluice/image.go.
+ENTRYPOINT ["/sluice", "entrypoint"]

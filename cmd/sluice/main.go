@@ -29,7 +29,10 @@ func main() { os.Exit(runcmd.Host(os.Args, sluice)) }
 // sluice runs a command line and returns the exit status.
 func sluice(args []string, stdout, stderr io.Writer) int {
 	app := newApp(stdout, stderr)
-	args, err := modern(app, args)
+	args, err := expandEntrypoint(args)
+	if err == nil {
+		args, err = modern(app, args)
+	}
 	if err == nil {
 		err = app.RunContext(context.Background(), flagsFirst(app, args))
 	}

@@ -36,9 +36,8 @@ func (r *release) image(p *program) error {
 		Created: v1.Time{Time: r.time}, OS: "linux", Architecture: p.processor,
 		RootFS: must(img.ConfigFile()).RootFS, History: must(img.ConfigFile()).History,
 		Config: v1.Config{
-			User: user + ":" + user, Env: []string{"PATH=/usr/bin", "SLUICE_CRASH_DIR=/var/crash/sluice"}, Entrypoint: []string{"/usr/bin/sluice"},
-			// The default configuration listens on loopback, which nobody reaches in a container.
-			Cmd:          []string{"run", "--listen", "0.0.0.0:5672", "--http", "0.0.0.0:8672"},
+			User: user + ":" + user, Env: []string{"PATH=/usr/bin", "SLUICE_CRASH_DIR=/var/crash/sluice"},
+			Entrypoint:   []string{"/usr/bin/sluice", "entrypoint"}, // see cmd/sluice/image.go
 			ExposedPorts: map[string]struct{}{"5672/tcp": {}, "8672/tcp": {}},
 			Labels: map[string]string{
 				"org.opencontainers.image.title": "sluice", "org.opencontainers.image.description": summary,

@@ -11,7 +11,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -82,7 +84,16 @@ func TestArchive(t *testing.T) {
 	m.message(sluice)
 }
 
-// The image runs as its configuration says. Its user is not root, and it is small.
+const imageConfiguration = `listener {
+    host: 127.0.0.1
+}
+listener {
+    port: 5671
+    saslUsersFile: /etc/sluice/users
+}
+`
+
+// Without arguments the image names two ways to start it, and both work. Its user is not root, and it is small.
 func TestImage(t *testing.T) {
 	m := bare(t)
 	file := one(t, released(t), "*_image_*.tar")
@@ -129,11 +140,42 @@ func TestImage(t *testing.T) {
 	if err != nil || id == 0 {
 		t.Fatalf("the user is %q", c.User)
 	}
-	cmd := m.command(append(c.Entrypoint, c.Cmd...)...)
-	cmd.Env = c.Env
-	cmd.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(id), Gid: uint32(id)}
-	m.serve(cmd, c.Entrypoint[0])
-	m.message(c.Entrypoint[0])
+	// container returns the process of "docker run IMAGE ARGS".
+	container := func(args ...string) *exec.Cmd {
+		if len(args) == 0 {
+			args = c.Cmd
+		}
+		cmd := m.command(slices.Concat(c.Entrypoint, args)...)
+		cmd.Env = c.Env
+		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(id), Gid: uint32(id)}
+		return cmd
+	}
+	out, err := container().CombinedOutput()
+	ways := regexp.MustCompile(`(?m)^ +docker run .* IMAGE (.*)$`).FindAllStringSubmatch(string(out), -1)
+	if err == nil || len(ways) != 2 {
+		t.Fatalf("without arguments: %v\n%s", err, out)
+	}
+	must(t, os.WriteFile(m.root+"/etc/sluice/users", []byte("alice:{plain}secret\n"), 0o644))
+	must(t, os.WriteFile(m.root+"/etc/sluice/sluice.conf", []byte(imageConfiguration), 0o644))
+	for _, way := range ways {
+		t.Run(way[1], func(t *testing.T) {
+			m := &machine{t, m.root}
+			m.serve(container(strings.Fields(way[1])...), c.Entrypoint[0])
+			m.message(c.Entrypoint[0])
+			// A published port does not arrive at 127.0.0.1.
+			open := way[1] == "--allow-insecure"
+			url := map[bool]string{true: "amqp://127.0.0.2:5672", false: "amqp://127.0.0.2:5671"}[open]
+			if out, err := container("bench", "--count", "1", "--url", url).CombinedOutput(); (err == nil) != open {
+				t.Errorf("without a login: %v\n%s", err, out)
+			}
+			if open {
+				return
+			}
+			if out, err := container("bench", "--count", "1", "--url", url, "--user", "alice", "--password", "secret").CombinedOutput(); err != nil {
+				t.Errorf("with a login: %v\n%s", err, out)
+			}
+		})
+	}
 	if data, err := os.ReadFile(m.root + "/etc/ssl/certs/ca-certificates.crt"); err != nil || !bytes.Contains(data, []byte("BEGIN CERTIFICATE")) {
 		t.Errorf("%v, the image does not know the public authorities", err)
 	}

@@ -35,21 +35,22 @@ func startControlPlane(t *testing.T) {
 		kubectl label namespace default pod-security.kubernetes.io/enforce=restricted`)
 }
 
-// buildImages writes pause.tar and dockerfile.tar. No builder runs here, so the second only has the place of the program
-// and the PATH from deploy/Dockerfile.
+// buildImages writes pause.tar and dockerfile.tar. No builder runs here, so the second only has the place of the program,
+// the ENTRYPOINT and the PATH from deploy/Dockerfile.
 func buildImages(t *testing.T) {
 	host(t, `image() (
 			install -D "$2" "$1/root$3"
 			cd "$1"
 			tar -C root -cf layer.tar .
 			printf '{"os": "linux", "architecture": "amd64", "rootfs": {"type": "layers", "diff_ids": ["sha256:%.64s"]},
-				"config": {"Entrypoint": ["%s"], "Env": ["%s"], "User": "65532:65532"}}' "$(sha256sum layer.tar)" "$3" "$4" >config.json
+				"config": {"Entrypoint": %s, "Env": ["%s"], "User": "65532:65532"}}' "$(sha256sum layer.tar)" "$5" "$4" >config.json
 			printf '[{"Config": "config.json", "RepoTags": ["localhost/%s:1"], "Layers": ["layer.tar"]}]' "$1" >manifest.json
 			tar -cf "../$1.tar" layer.tar config.json manifest.json
 		)
 		dockerfile() { sed -n "$1p" "$ROOT/deploy/Dockerfile"; }
-		image pause "$WORK/pause" /pause PATH=/
-		image dockerfile "$SLUICE_BIN" "$(dockerfile 's,^COPY --from=build /sluice ,,')" "$(dockerfile 's/^ENV PATH/PATH/')"`)
+		image pause "$WORK/pause" /pause PATH=/ '["/pause"]'
+		image dockerfile "$SLUICE_BIN" "$(dockerfile 's,^COPY --from=build /sluice ,,')" "$(dockerfile 's/^ENV PATH/PATH/')" \
+			"$(dockerfile 's/^ENTRYPOINT //')"`)
 }
 
 func startNode(t *testing.T) {

@@ -2,8 +2,9 @@
 // under a kubelet, the arm64 program under qemu-user, and the Windows program under Wine. Run it with "make test-platforms".
 //
 // The chart runs on one emulated node of Kubernetes 1.34, with a real kubelet, containerd, kube-proxy and CoreDNS, and with
-// the restricted Pod Security Standard enforced. The tests cover an upgrade from the previous release, a rollout under
-// traffic, changed Secrets, and pods that join as sites with local volumes. They use the image of "make packages".
+// the restricted Pod Security Standard enforced. The tests cover the guide's installation, an upgrade from the previous
+// release, a rollout under traffic, changed Secrets, and pods that join as sites with local volumes. They use the image of
+// "make packages".
 // deploy/Dockerfile is not built, but an image with its layout is run. The quicker tests of package kubernetes check the
 // objects against the API types, and run each pod's router as a local process. They add scaling, edge routers, mutual TLS
 // and a lost volume.

@@ -42,6 +42,7 @@ func TestKubelet(t *testing.T) {
 	step(t, "boot", boot)
 	step(t, "control plane", startControlPlane)
 	step(t, "node", startNode)
+	step(t, "installation", testDocumentedInstallation)
 	step(t, "sites", testPodsAsSites)
 	step(t, "secrets", testSecrets)
 	step(t, "upgrade", testChartUpgrade)
@@ -57,6 +58,48 @@ func TestKubelet(t *testing.T) {
 	})
 }
 
+// The commands and values come from the guide. This cluster does not enforce NetworkPolicies, so only the login keeps out
+// the two routers beside the test.
+func testDocumentedInstallation(t *testing.T) {
+	cluster(t, `block() { awk -v n=$1 '/^\x60\x60\x60/ { fences++; next } fences == 2 * n - 1' "$ROOT/deploy/guide/kubernetes.md"; }
+		mkdir guide
+		block 1 >guide/secrets.sh
+		block 2 | grep -v ^image: >guide/values.yaml
+		(cd guide; echo secret | bash -e secrets.sh)
+		secret login --from-literal username=alice --from-literal password=secret
+		release "$WORK/dist" -f guide/values.yaml --set test.secretName=login
+		block 4 | { cat; echo 'wait $!'; } | timeout 5m bash -e | grep -x 'hello, world'
+		eventually messages --url amqp://alice:secret@$service
+		helm test sluice
+		healthy
+
+		pod=$(kubectl get pod sluice-0 -o 'jsonpath={.status.podIP}')
+		curl -f http://$pod:8672/metrics | grep -x 'sluice_mesh_routers 2'
+		kubectl port-forward sluice-0 8673 >forward.log &
+		eventually curl -fo console.html http://localhost:8673/console/
+		kubectl exec sluice-0 -- sluice manage create --type address name=own prefix=own
+		kill $!
+
+		fails messages --url amqp://$service
+		printf '%s\n' 'router: {id: foreign, mode: interior}' "connector: [{host: $pod, port: 55672, role: inter-router}]" >interior.yaml
+		printf '%s\n' 'router: {id: foreign-edge, mode: edge}' "connector: [{host: $pod, port: 45672, role: edge}]" >edge.yaml
+		for mode in interior edge; do
+			daemon $mode sluice run -c $mode.yaml --listen 127.0.0.1:0 --http none
+			eventually grep 'connection failed' $mode.log
+			kubectl exec sluice-0 -- sluice stat connections >connections
+			grep sluice-1 connections
+			fails grep foreign connections
+			fails grep 'Connection Opened' $mode.log
+			kill "$(cat $mode.pid)"
+		done
+
+		helm upgrade sluice "$WORK"/dist/sluice-*.tgz --reuse-values --set edge.replicas=1
+		kubectl rollout status deployment/sluice-edge --timeout 10m
+		edge=$(kubectl get service sluice-edge -o 'jsonpath={.spec.clusterIP}')
+		eventually messages --url amqp://alice:secret@$edge --receive-url amqp://alice:secret@$service
+		uninstall`)
+}
+
 func testChartUpgrade(t *testing.T) {
 	cluster(t, `release "$OLD"
 		eventually messages --url amqp://$service`)
@@ -65,7 +108,9 @@ func testChartUpgrade(t *testing.T) {
 	cluster(t, `printf '%s\n' 'address {' 'prefix: jobs' 'workQueue: yes' '}' >jobs.conf
 		printf '%s\n' 'address {' 'prefix: backlog' 'workQueue: yes' 'acceptWhen: queued' 'deadLetterAddress: failed' '}' >>jobs.conf
 		printf '%s\n' 'address {' 'prefix: failed' 'workQueue: yes' '}' >>jobs.conf
-		release "$WORK/dist" --set-file config=jobs.conf --set listeners.clients.allowInsecure=true
+		fails helm upgrade sluice "$WORK"/dist/sluice-*.tgz --reuse-values 2>refusal
+		open=$(grep -o 'listeners[a-z.-]*allowInsecure=true' refusal | paste -sd,)
+		release "$WORK/dist" --set-file config=jobs.conf --set "$open"
 		kubectl get pods -o 'jsonpath={..image}' >images
 		fails grep -F :`+oldVersion+` images`)
 }
@@ -91,7 +136,7 @@ func testRollout(t *testing.T) {
 	}
 }
 
-// This pod has the layout of deploy/Dockerfile, and an arbitrary user.
+// This pod has the layout of deploy/Dockerfile, and an arbitrary user. The Secret sluice-mesh is that of the installation.
 func testSecrets(t *testing.T) {
 	cluster(t, `credentials() {
 			certificate $1 $service
@@ -100,8 +145,8 @@ func testSecrets(t *testing.T) {
 			secret tls --from-file=tls.crt=$1.pem --from-file=tls.key=$1.key
 		}
 		credentials alice
-		release "$WORK/dist" --set replicas=1,users.secretName=users,tls.secretName=tls,podSecurityContext.runAsUser=123456 \
-			--set-string image.repository=localhost/dockerfile,image.tag=1
+		release "$WORK/dist" --set replicas=1,users.secretName=users,tls.secretName=tls,mesh.secretName=sluice-mesh \
+			--set podSecurityContext.runAsUser=123456 --set-string image.repository=localhost/dockerfile,image.tag=1
 		eventually messages --url amqps://alice:secret@$service --cacert alice.pem
 		healthy
 		credentials bob

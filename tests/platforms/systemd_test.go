@@ -61,6 +61,8 @@ func TestSystemd(t *testing.T) {
 	step(t, "removal", testRemoval)
 	step(t, "upgrade", testUpgrade)
 	step(t, "existing configuration", testExistingConfiguration)
+	step(t, "refused deb", func(t *testing.T) { testRefusedUpgrade(t, "deb") })
+	step(t, "refused rpm", func(t *testing.T) { testRefusedUpgrade(t, "rpm") })
 	step(t, "rpm", testRPM)
 }
 
@@ -97,7 +99,7 @@ func testNames(t *testing.T) {
 		printf '. {\n bind %s\n hosts /dev/null {\n 192.0.2.1 %s\n }\n}\n' 192.0.2.1 renamed.test >first.dns
 		sed 's/bind .*/bind 192.0.2.3/; s/renamed/linked/' first.dns >second.dns
 		for server in first second; do daemon $server coredns -conf $server.dns; done
-		daemon broker sluice run --id broker --listen 192.0.2.1:5800 --http none`)
+		daemon broker sluice run --id broker --listen 192.0.2.1:5800 --http none --allow-insecure`)
 	guest(t, `systemctl stop sluice
 		rm -r /etc/resolv.conf /run/sluice-names # as at a boot without a lease
 		for name in renamed hosts linked; do connect $name; done
@@ -154,7 +156,7 @@ func testSandbox(t *testing.T) {
 
 func testJoiningSite(t *testing.T) {
 	host(t, `sluice mesh init paris --dir paris --address 192.0.2.1 --http none
-		echo 'listener: [{host: 192.0.2.1, port: 5673}]' >open.yaml
+		echo 'listener: [{host: 192.0.2.1, port: 5673, allowInsecure: true}]' >open.yaml
 		daemon paris sluice run -c paris/sluice.conf -c open.yaml
 		eventually grep 'router ready' paris.log
 		sluice mesh invite rome --dir paris | guest 'cat >token'`)

@@ -36,9 +36,9 @@ func (p *pc) testHints(t *testing.T) {
 	must(t, err)
 	defer func() { _ = taken.Close() }()
 	for line, want := range map[string]string{
-		"stat --url amqp://127.0.0.1:6000":        "no program listens on this port",
-		"run --listen 127.0.0.1:6001 --http none": "stop the process that uses the port",
-		"run --listen 192.0.2.9:6002 --http none": "this host does not have that address", // the namespace has only loopback
+		"stat --url amqp://127.0.0.1:6000":                         "no program listens on this port",
+		"run --listen 127.0.0.1:6001 --http none":                  "stop the process that uses the port",
+		"run --listen 192.0.2.9:6002 --http none --allow-insecure": "this host does not have that address", // the namespace has only loopback
 	} {
 		out, err := p.try(append([]string{sluiceExe}, strings.Fields(line)...)...)
 		if err == nil {

@@ -9,7 +9,7 @@ import (
 // rest of that version. The result keeps the Version of m, which may be nil.
 func (m *Mesh) WithAccessOf(newer *Mesh) *Mesh {
 	controlsAccess := func(s meshSection) bool { return s.Name == "policy" || s.Name == "vhost" || s.Name == userSection }
-	mixed := &Mesh{AccessVersion: newer.Version, Verifiers: newer.Verifiers}
+	mixed := &Mesh{AccessVersion: newer.Version, Verifiers: newer.Verifiers, Unchecked: newer.Unchecked}
 	if m != nil {
 		mixed.Version = m.Version
 		mixed.content = meshContent{m.content.File, slices.DeleteFunc(slices.Clone(m.content.Sections), controlsAccess)}

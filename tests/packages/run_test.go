@@ -219,7 +219,8 @@ func TestBuildsAreEqual(t *testing.T) {
 
 // Helm accepts the packaged chart, which names the image of its release.
 func TestChart(t *testing.T) {
-	out, err := exec.Command(harness.Tool(t, "helm"), "template", released(t)+"/sluice-1.0.0.tgz").CombinedOutput()
+	values := filepath.Join(harness.Root(), "deploy/kubernetes/mesh.values.yaml")
+	out, err := exec.Command(harness.Tool(t, "helm"), "template", released(t)+"/sluice-1.0.0.tgz", "--values", values).CombinedOutput()
 	if err != nil || !bytes.Contains(out, []byte(`image: "sluice:1.0.0"`)) {
 		t.Errorf("%v\n%.500s", err, out)
 	}

@@ -125,7 +125,7 @@ func (e *Entry) offLoopback() bool { return e.At.IsValid() && !e.At.Addr().IsLoo
 
 // reaches reports whether the peer's machine could connect to a listener.
 func (e *Entry) reaches(l *config.Listener) bool {
-	return !(e.offLoopback() && onLoopback(l)) && (!e.Forwarded || l.Reachable())
+	return (!e.offLoopback() || !onLoopback(l)) && (!e.Forwarded || l.Reachable())
 }
 
 // checkEntry refuses an accepted connection that could no longer be made. If its listener has been deleted without an heir,

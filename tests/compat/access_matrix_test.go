@@ -278,20 +278,15 @@ func TestAccessMatrix(t *testing.T) {
 	t.Run("newest release", func(t *testing.T) { startAccessMesh(t, releases[len(releases)-1].version(t), false).runMatrix(people) })
 }
 
-// Only a site knows that it accepts tokens, so it must warn of the groups in the mesh's configuration.
+// Only a site knows that it accepts tokens, so it must refuse a mesh configuration in which two tenants have the same group.
 func (m *accessMesh) repeatGroupName() {
-	const warning = "give the groups different names"
 	staff := func(vhost string) *person {
 		return &person{name: "staff", vhost: vhost, claims: []string{}, sources: "*", targets: "*"}
 	}
-	m.apply([]*person{operator, staff("acme"), staff("beta")})
-	for _, line := range []string{
-		"check --strict paris/sluice.conf",
-		"stat problems -o json --user operator --password secret --url amqp://" + m.addresses[passwordEntry],
-	} {
-		if text, err := m.v.try(m.t, m.home, line); err == nil || !strings.Contains(text+err.Error(), warning) {
-			m.t.Errorf("%s: %v\n%s", line, err, text)
-		}
+	m.writeMesh([]*person{operator, staff("acme"), staff("beta")})
+	text, err := m.v.try(m.t, m.home, "mesh apply mesh.yaml --dir paris --yes")
+	if err == nil || !strings.Contains(text+err.Error(), "give the groups different names") {
+		m.t.Errorf("%v\n%s", err, text)
 	}
 }
 

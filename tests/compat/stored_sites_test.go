@@ -188,9 +188,8 @@ func (m *storedMesh) deliver(from, to string) {
 	}))
 }
 
-// attach logs in at the listener for remote clients, and attaches a sender. An empty password stands for the certificate in the
-// user's directory.
-func (m *storedMesh) attach(user, password, target string) error {
+// dialClient connects to the listener for remote clients. An empty password stands for the certificate in the user's directory.
+func (m *storedMesh) dialClient(user, password string) (net.Conn, amqp.SASLType) {
 	settings := &tls.Config{ServerName: "127.0.0.1", RootCAs: x509.NewCertPool()}
 	settings.RootCAs.AppendCertsFromPEM([]byte(readFile(m.t, m.home, "billing/ca.pem")))
 	login := amqp.SASLTypePlain(user, password)
@@ -199,7 +198,13 @@ func (m *storedMesh) attach(user, password, target string) error {
 		must(m.t, err)
 		settings.Certificates, login = []tls.Certificate{certificate}, amqp.SASLTypeExternal("")
 	}
-	return m.withSession(tls.Client(m.dial("paris", "clients"), settings), login, func(ctx context.Context, s *amqp.Session) error {
+	return tls.Client(m.dial("paris", "clients"), settings), login
+}
+
+// attach logs in like dialClient, and attaches a sender.
+func (m *storedMesh) attach(user, password, target string) error {
+	conn, login := m.dialClient(user, password)
+	return m.withSession(conn, login, func(ctx context.Context, s *amqp.Session) error {
 		_, err := s.NewSender(ctx, target, nil)
 		return err
 	})
@@ -240,7 +245,10 @@ func (m *storedMesh) checkSiteAlone(site string) {
 		must(m.t, m.attach("billing", "", "orders"))
 		m.wantError("a wrong password", m.attach("alice", "wrong", "orders"), "auth")
 		m.wantError("a forbidden address", m.attach("alice", "secret", "payroll"), "amqp:unauthorized-access")
-		m.wantError("a revoked client", m.attach("fired", "", "orders"), "certificate")
+		revoked, _ := m.dialClient("fired", "")
+		_, err := revoked.Read(make([]byte, 1)) // a write could fail before the client has read the TLS alert
+		_ = revoked.Close()
+		m.wantError("a revoked client", err, "certificate")
 		m.wantRevoked("fired")
 	}
 	m.start("closed")

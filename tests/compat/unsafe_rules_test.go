@@ -22,9 +22,12 @@ vhost:
 `
 	)
 	withPrevious(t, func(t *testing.T, old, current version) {
-		for _, c := range []struct{ problem, local, unsafe, refusal, corrected string }{
-			{"ignored-vhosts", "", "vhost: {hostname: a}", "enableVhostPolicy is not set", "vhost: {hostname: a}\npolicy: {enableVhostPolicy: false}"},
-			{"unconfined-tenant", tokens, fmt.Sprintf(tenants, "staff"), `the group "staff"`, fmt.Sprintf(tenants, "beta-staff")},
+		for _, c := range []struct {
+			command                                    version // which applies the rules at the release's router
+			problem, local, unsafe, refusal, corrected string
+		}{
+			{current, "ignored-vhosts", "", "vhost: {hostname: a}", "enableVhostPolicy is not set", "vhost: {hostname: a}\npolicy: {enableVhostPolicy: false}"},
+			{old, "unconfined-tenant", tokens, fmt.Sprintf(tenants, "staff"), `the group "staff"`, fmt.Sprintf(tenants, "beta-staff")},
 		} {
 			t.Run(c.problem, func(t *testing.T) {
 				home := t.TempDir()
@@ -33,7 +36,7 @@ vhost:
 				writeFile(t, home, "unsafe.yaml", c.unsafe)
 				writeFile(t, home, "corrected.yaml", c.corrected)
 				site := harness.Start(t, text, harness.Executable(old.binary))
-				old.run(t, home, "mesh apply unsafe.yaml --dir paris")
+				c.command.run(t, home, "mesh apply unsafe.yaml --dir paris")
 				site.Stop()
 
 				site = harness.Start(t, text)

@@ -135,7 +135,9 @@ func TestOverflow_StaysWithinTheQuota(t *testing.T) {
 // A stalled stream of a nearby client costs about the budget of a link.
 func TestStalledStreamOfANearbyClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := bubble.New(t, bubble.Options{Configure: func(c *config.Config) { c.Listeners[0].Limits = loadConfig(t, "listener {\nhost: localhost\n}\n").Listeners[0].Limits }})
+		r := bubble.New(t, bubble.Options{Configure: func(c *config.Config) {
+			c.Listeners[0].Limits = loadConfig(t, "listener {\nhost: localhost\n}\n").Listeners[0].Limits
+		}})
 		in, out := r.Receiver("in", "q", 1), r.Sender("out", "q")
 		out.WantAnything()
 		const size = 8 << 20

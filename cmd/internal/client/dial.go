@@ -112,12 +112,15 @@ func (t *target) webSocket(ctx context.Context) (net.Conn, error) {
 		ws.SetReadLimit(-1) // the frames of AMQP have their own
 		return websocket.NetConn(context.Background(), ws, websocket.MessageBinary), nil
 	case answer != nil && answer.StatusCode != http.StatusSwitchingProtocols:
-		return nil, &noWebSocket{answer.Status}
+		return nil, &noWebSocket{answer.Status, t.url.Scheme == "ws" && answer.StatusCode == http.StatusBadRequest}
 	}
 	return nil, err
 }
 
 // noWebSocket is the answer of a server that speaks HTTP, and has no WebSocket for us.
-type noWebSocket struct{ status string }
+type noWebSocket struct {
+	status     string
+	mayNeedTLS bool // HTTPS servers give this answer to a request in clear text
+}
 
 func (e *noWebSocket) Error() string { return "the answer is " + e.status }

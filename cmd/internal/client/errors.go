@@ -44,6 +44,8 @@ func (t *target) explain(err error) error {
 	switch {
 	case errors.As(err, &noToken):
 		return noToken
+	case errors.As(err, &none) && none.mayNeedTLS:
+		return fmt.Errorf("%s: the server refuses the request (%s), probably because it requires TLS; use wss://", what, none.status)
 	case errors.As(err, &none):
 		return fmt.Errorf("%s: the server does not accept AMQP over WebSocket (%s); check the path of the URL, and set websockets: yes in the listener", what, none.status)
 	case strings.Contains(err.Error(), "malformed HTTP"):

@@ -23,7 +23,8 @@ func TestAdviceForTransportAndMechanism(t *testing.T) {
 		err    error
 		want   string
 	}{
-		{"ws", target{}, &noWebSocket{"404 Not Found"},
+		{"ws", target{}, &noWebSocket{"400 Bad Request", true}, "the server refuses the request (400 Bad Request), probably because it requires TLS; use wss://"},
+		{"ws", target{}, &noWebSocket{"404 Not Found", false},
 			"the server does not accept AMQP over WebSocket (404 Not Found); check the path of the URL, and set websockets: yes in the listener"},
 		{"wss", target{}, errors.New("malformed HTTP response"), "the port does not speak HTTP; use amqps://"},
 		{"amqps", target{}, errHTTP, "the port speaks HTTP, not AMQP; use wss://, or another port"},

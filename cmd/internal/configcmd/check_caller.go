@@ -20,7 +20,7 @@ func explainedCallers(c *cli.Context, cfg *config.Config, rules *policy.Rules) (
 	if err != nil {
 		return nil, command.Usagef("--from %q is not valid; use an IP address, such as 10.0.0.1", c.String("from"))
 	}
-	caller := policy.Caller{Vhost: c.String("vhost"), User: c.String("explain-access"), Host: from, Local: from.IsLoopback()}
+	caller := policy.Caller{Vhost: c.String("vhost"), User: c.String("explain-access"), Host: from, Local: policy.IsLocalhost(from)}
 	caller.Groups = strings.FieldsFunc(c.String("groups"), func(r rune) bool { return r == ',' || r == ' ' })
 	if caller.Vhost == "" && !rules.Enabled() {
 		caller.Vhost = "HOSTNAME" // a placeholder: the host name that the client requests becomes its tenant

@@ -17,12 +17,13 @@ func Migrate() *cli.Command {
 	return &cli.Command{
 		Name:      "migrate",
 		Usage:     "convert a configuration of Qpid Dispatch, or of an earlier release",
-		ArgsUsage: "FILE",
+		ArgsUsage: "FILE...",
 		Description: "Prints the converted configuration, with each change commented, followed by a compatibility\n" +
 			"report. Where a safe default would change the router's behaviour, it adds the line that keeps\n" +
-			"that behaviour, and reports the door that the line leaves open. With --to, writes the result to\n" +
+			"that behaviour, and reports each such line as insecure. With --to, writes the result to\n" +
 			"a directory, along with the users and certificates of Qpid Dispatch. Works offline and\n" +
 			"overwrites nothing. Exit status 1 if an error needs manual correction.\n\n" +
+			"With --from sluice, give all files of the router. They become one file.\n\n" +
 			"Examples:\n" +
 			"   sluice migrate /etc/qpid-dispatch/qdrouterd.conf\n" +
 			"   sluice migrate /etc/qpid-dispatch/qdrouterd.conf --to /etc/sluice\n" +
@@ -35,19 +36,23 @@ func Migrate() *cli.Command {
 	}
 }
 
+// planMigration reads the old configuration. It also returns a name for the product that ran it.
+func planMigration(c *cli.Context) (plan *migrate.Plan, former string, err error) {
+	switch from := c.String("from"); {
+	case from != "dispatch" && from != "sluice":
+		return nil, "", command.Usagef("--from must be dispatch or sluice, but is %q", from)
+	case from == "sluice" && c.NArg() > 0:
+		plan, err = migrate.NewUpgrade(c.Args().Slice(), c.String("to"))
+		return plan, "the earlier release", err
+	case c.NArg() != 1:
+		return nil, "", command.Usagef("migrate needs the name of one configuration file, such as /etc/qpid-dispatch/qdrouterd.conf")
+	}
+	plan, err = migrate.New(c.Args().First(), c.String("to"))
+	return plan, "Qpid Dispatch", err
+}
+
 func migrateAction(c *cli.Context) error {
-	if c.NArg() != 1 {
-		return command.Usagef("migrate needs the name of one configuration file, such as /etc/qpid-dispatch/qdrouterd.conf")
-	}
-	newPlan, former := migrate.New, "Qpid Dispatch"
-	switch from := c.String("from"); from {
-	case "dispatch":
-	case "sluice":
-		newPlan, former = migrate.NewUpgrade, "the earlier release"
-	default:
-		return command.Usagef("--from must be dispatch or sluice, but is %q", from)
-	}
-	plan, err := newPlan(c.Args().First(), c.String("to"))
+	plan, former, err := planMigration(c)
 	if err != nil {
 		return err
 	}
@@ -84,7 +89,7 @@ func migrateAction(c *cli.Context) error {
 		items(w, "Works as before", []string{strings.Join(same, ", ")})
 	}
 	items(w, "Should work as before, but have a look at it", plan.Look)
-	items(w, "Works as before, but leaves a door open; remove each line that you do not need", plan.Open)
+	items(w, "Works as before, but leaves a door open. Secure it, and then remove the added line", plan.Open)
 	items(w, "Clients will notice", plan.Notice)
 	items(w, "Do this first", plan.First)
 	switch n := len(plan.First); {

@@ -162,7 +162,7 @@ func TestNothingHalfDone(t *testing.T) {
 func TestRepairedValueKeepsItsComment(t *testing.T) {
 	for _, value := range []string{"GSSAPI ANONYMOUS", `"GSSAPI ANONYMOUS"`} {
 		p := &Plan{file: "x.conf"}
-		p.read("listener {\n  saslMechanisms: " + value + "  # why\n}\n")
+		p.read(p.file, "listener {\n  saslMechanisms: "+value+"  # why\n}\n")
 		p.repair()
 		if got := p.text.String(); !strings.Contains(got, "\n  saslMechanisms: ANONYMOUS  # why\n") {
 			t.Errorf("%s becomes\n%s", value, got)
@@ -182,7 +182,7 @@ func FuzzRepair(f *testing.F) {
 	}
 	repaired := func(s string) *Plan {
 		p := &Plan{file: "x.conf"}
-		p.read(s)
+		p.read(p.file, s)
 		p.repair()
 		return p
 	}

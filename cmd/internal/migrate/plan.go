@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"sluice/router/control/config"
@@ -34,7 +35,9 @@ type Plan struct {
 	Look     []string        // works as before, and may not be intended
 	Open     []string        // added lines that keep the old behaviour, and turn a safe default off
 
-	file string // the old configuration
+	sources []source
+
+	file string // the old configuration; the first of its files
 	text text
 	dir  string
 
@@ -53,30 +56,30 @@ type File struct {
 
 // New reads a configuration and what it names. Users and certificates are taken over only if there is a
 // folder for them.
-func New(file, dir string) (*Plan, error) { return newPlan(file, dir, false) }
+func New(file, dir string) (*Plan, error) { return newPlan([]string{file}, dir, false) }
 
-// NewUpgrade is like New, for a configuration of an earlier release of sluice. The files that it names stay where they are.
-func NewUpgrade(file, dir string) (*Plan, error) { return newPlan(file, dir, true) }
+// NewUpgrade is like New, for the files of a router of an earlier release of sluice, which become one file. The files that they
+// name stay where they are.
+func NewUpgrade(paths []string, dir string) (*Plan, error) { return newPlan(paths, dir, true) }
 
-func newPlan(file, dir string, fromSluice bool) (*Plan, error) {
+func newPlan(paths []string, dir string, fromSluice bool) (*Plan, error) {
+	file := paths[0]
 	info, err := os.Stat(file)
 	if err != nil {
 		return nil, err
-	}
-	source, err := files.ReadText(file, maxConfig)
-	if err != nil {
-		return nil, err
-	}
-	if strings.TrimSpace(source) == "" {
-		return nil, fmt.Errorf("%s is empty", file)
 	}
 	if dir != "" {
 		if dir, err = filepath.Abs(dir); err != nil {
 			return nil, err
 		}
 	}
-	p := &Plan{file: file, dir: dir, Read: []string{file}, fromSluice: fromSluice}
-	if !p.read(source) {
+	p := &Plan{file: file, dir: dir, Read: slices.Clone(paths), fromSluice: fromSluice}
+	for _, path := range paths {
+		if err := p.readFile(path); err != nil {
+			return nil, err
+		}
+	}
+	if p.Mistakes != nil {
 		return p, nil
 	}
 	p.repair()
@@ -93,11 +96,11 @@ func newPlan(file, dir string, fromSluice bool) (*Plan, error) {
 			return nil, err
 		}
 	}
-	from := file
-	if abs, err := filepath.Abs(file); err == nil {
-		from = abs
+	from := make([]string, len(paths))
+	for i, path := range paths {
+		from[i] = files.Whole(path)
 	}
-	p.text = append(text{{text: "# Made by \"sluice migrate\" from " + from + `. Comments that begin with "sluice:" tell what has changed.`}}, p.text...)
+	p.text = append(text{{text: "# Made by \"sluice migrate\" from " + strings.Join(from, ", ") + `. Comments that begin with "sluice:" tell what has changed.`}}, p.text...)
 	p.Text = p.text.String()
 	if dir != "" {
 		p.Files = append(p.Files, File{filepath.Join(dir, ConfigName), "the configuration", []byte(p.Text), files.Perm(file, info)})
@@ -105,22 +108,38 @@ func newPlan(file, dir string, fromSluice bool) (*Plan, error) {
 	return p, nil
 }
 
-// read takes the text in the .conf syntax. Other syntaxes are rewritten, and then lines are those of nobody's file.
-func (p *Plan) read(s string) bool {
-	switch strings.ToLower(filepath.Ext(p.file)) {
-	case ".json", ".yaml", ".yml":
-		conf, mistakes := config.ConfText(p.file, s)
-		if p.Mistakes = mistakes; mistakes != nil {
-			return false
-		}
-		p.text = newText(conf)
-		for i := range p.text {
-			p.text[i].from = 0
-		}
-	default:
-		p.text = newText(s)
+// A source is an old file. Its lines have the numbers that follow offset in the combined text of all sources.
+type source struct {
+	path      string
+	offset    int
+	converted bool // from another syntax, so that its lines are not the file's
+}
+
+func (p *Plan) readFile(path string) error {
+	s, err := files.ReadText(path, maxConfig)
+	if err != nil {
+		return err
 	}
-	return true
+	if strings.TrimSpace(s) == "" {
+		return fmt.Errorf("%s is empty", path)
+	}
+	p.read(path, s)
+	return nil
+}
+
+// read adds the content of a file to the text, in the .conf syntax.
+func (p *Plan) read(path, s string) {
+	from := source{path: path, offset: len(p.text)}
+	switch strings.ToLower(filepath.Ext(path)) {
+	case ".json", ".yaml", ".yml":
+		var mistakes config.Problems
+		s, mistakes = config.ConfText(path, s)
+		p.Mistakes, from.converted = append(p.Mistakes, mistakes...), true
+	}
+	for _, l := range newText(s) {
+		p.text = append(p.text, line{l.text, l.from + from.offset})
+	}
+	p.sources = append(p.sources, from)
 }
 
 // name is the name by which the text is loaded. Its end says which syntax it has.
@@ -140,6 +159,8 @@ func (p *Plan) repair() {
 		for _, q := range problems {
 			r := q.Repair
 			if r != nil && r.Add != "" && r.Pos == (config.Position{}) {
+				p.First = append(p.First, fmt.Sprintf("Check that no other file of the router has a %s section. "+
+					"If one has, migrate the files together; for a mesh configuration, keep the old file.", r.Section))
 				edits = append(edits, edit{len(p.text) + 1, "", appendSection(r.Section, p.keepOpen(q), r.Add)})
 				continue
 			}
@@ -190,7 +211,7 @@ func (p *Plan) repair() {
 // keepOpen reports a repair that turns a safe default off, and returns the comment for the line that it adds.
 func (p *Plan) keepOpen(q config.Problem) (comment string) {
 	p.Open = append(p.Open, fmt.Sprintf("%v: added %s, so %s", p.place(q.Pos), q.Repair.Add, q.Repair.Why))
-	return "this line keeps the former default, and leaves a door open: " + q.Repair.Why
+	return "this line keeps an insecure default: " + q.Repair.Why
 }
 
 // place returns the place in the old file.
@@ -198,11 +219,17 @@ func (p *Plan) place(pos config.Position) config.Position {
 	if pos.File != p.name() {
 		return pos
 	}
-	if pos = p.text.old(pos); pos.Line == 0 {
-		pos.Column = 0
+	pos = p.text.old(pos)
+	from := source{path: p.file}
+	for _, s := range p.sources {
+		if s.offset < pos.Line {
+			from = s
+		}
 	}
-	pos.File = p.file
-	return pos
+	if pos.Line == 0 || from.converted {
+		return config.Position{File: from.path}
+	}
+	return config.Position{File: from.path, Line: pos.Line - from.offset, Column: pos.Column}
 }
 
 // sentence says what a problem is, and where.

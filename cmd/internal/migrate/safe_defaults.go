@@ -2,19 +2,19 @@ package migrate
 
 import (
 	"crypto/tls"
+	"net/netip"
 	"slices"
 
 	"sluice/router/access"
 	"sluice/router/address"
 	"sluice/router/control/config"
+	"sluice/router/control/policy"
 )
 
 // metricsChanges and accessChanges are the differences from both Qpid Dispatch and sluice 0.8 that no added line undoes.
 var (
 	metricsChanges = []difference{
-		{both(when(hasPolicy), listeners(func(l *config.Listener) bool {
-			return l.HTTP && l.Metrics && l.WebSockets && l.Reachable() && !l.AuthenticatePeer && !l.MultiTenant
-		})),
+		{guardedMetrics,
 			"At a port for WebSocket clients, other hosts get /metrics only if the policy lets the user anonymous use $management.",
 			"Scrape " + monitoringListener},
 	}
@@ -27,6 +27,22 @@ var (
 			"If the group is for operators, add $management to its targets."},
 	}
 )
+
+// guardedMetrics finds the listeners at which the policy refuses /metrics to a scraper on another machine that has no login.
+func guardedMetrics(c *config.Config) []config.Position {
+	rules, err := policy.NewRules(c.Policy, c.Vhosts)
+	if err != nil || !rules.Enabled() {
+		return nil
+	}
+	scraper := policy.Caller{User: policy.Anonymous, Host: netip.MustParseAddr("192.0.2.1")}
+	return listeners(func(l *config.Listener) bool {
+		if !l.HTTP || !l.Metrics || !l.WebSockets || !l.Reachable() || l.AuthenticatePeer || l.MultiTenant {
+			return false
+		}
+		admitted, decision := rules.Admit(scraper.At(l))
+		return decision.Refused != "" || admitted.Decide(access.Send, address.Management).Err != nil
+	})(c)
+}
 
 // admitsRemoteUsers reports whether users on other machines can log in with credentials other than those of a mesh. A
 // configuration without listeners is for the sites of a mesh, any of which may have such users.

@@ -14,7 +14,7 @@ func upgrade(t *testing.T, name, text string) *Plan {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), name)
 	write(t, file, text)
-	p, err := NewUpgrade(file, "")
+	p, err := NewUpgrade([]string{file}, "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,6 +41,7 @@ func TestFormerDefaultsAreWrittenOut(t *testing.T) {
 		"listener: {http: yes, websockets: no}":                                  nil,
 		"listener: {sslProfile: s, requireSsl: yes, saslMechanisms: EXTERNAL}":   nil,
 		"listener: [{port: 1}, {port: 2, http: yes}]":                            {login, login},
+		"listener: {http: yes, websockets: no, saslUsersFile: users}":            {login},
 		"listener: {saslUsersFile: users}":                                       {login},
 		"listener: {sslProfile: s, saslMechanisms: EXTERNAL}":                    {tls, login},
 		"listener: {sslProfile: s, saslUsersFile: users, authenticatePeer: yes}": {tls},
@@ -49,7 +50,7 @@ func TestFormerDefaultsAreWrittenOut(t *testing.T) {
 	} {
 		p := upgrade(t, "old.yaml", profile+text)
 		c, problems := config.LoadText("new.conf", p.Text, config.Options{})
-		if c == nil || len(p.Open) != len(added) || strings.Count(p.Text, "leaves a door open") != len(added) {
+		if c == nil || len(p.Open) != len(added) || strings.Count(p.Text, "keeps an insecure default") != len(added) {
 			t.Fatalf("%s: %v %v\n%q\n%s", text, p.Mistakes, problems, p.Open, p.Text)
 		}
 		for _, line := range added {
@@ -65,6 +66,25 @@ func TestFormerDefaultsAreWrittenOut(t *testing.T) {
 		if again := upgrade(t, "new.conf", p.Text); len(again.Open) > 0 || again.Config == nil {
 			t.Errorf("%s: a second migration adds %q; %v", text, again.Open, again.Mistakes)
 		}
+	}
+}
+
+// The sections of a router's files depend on each other, so the files are migrated together.
+func TestSeveralFilesBecomeOne(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write(t, "a.yaml", "policy: {enableVhostPolicy: yes}\nlistener: {port: 1}")
+	write(t, "b.conf", "vhost {\n    hostname: v\n}\nlistener {\n    port: 2\n}\n")
+	p, err := NewUpgrade([]string{"a.yaml", "b.conf"}, "")
+	if err != nil || p.Config == nil {
+		t.Fatal(err, p.Mistakes)
+	}
+	want := "a.yaml: added authenticatePeer: no, so listener :1 admits peers without a login\n" +
+		"b.conf:4:1: added authenticatePeer: no, so listener :2 admits peers without a login"
+	if got := strings.Join(p.Open, "\n"); got != want || !p.Config.Policy.Enabled || len(p.Config.Vhosts) != 1 || p.First != nil {
+		t.Errorf("%s\n%q\n%s", got, p.First, p.Text)
+	}
+	if p, _ = NewUpgrade([]string{"b.conf"}, ""); len(p.First) != 1 || !strings.Contains(p.First[0], "no other file of the router has a policy section") {
+		t.Errorf("the file alone: %q", p.First)
 	}
 }
 
@@ -98,7 +118,8 @@ func TestUpgradeReport(t *testing.T) {
 		remote + with(group, "targets: '*, $management'"):                         "",
 		remote + with(group, "targets: '*', allowManagementChanges: no"):          "",
 		"listener: {http: yes, allowInsecure: yes}\n" + with(group, "targets: a"): "other hosts get /metrics only",
-		"listener: {http: yes, websockets: no}\n" + with(group, "targets: a"):     "",
+		"listener: {http: yes, allowInsecure: yes}\n" + strings.NewReplacer("hostname: v", "hostname: $default", "alice", "anonymous").Replace(with(group, "targets: '*'")): "",
+		"listener: {http: yes, websockets: no}\n" + with(group, "targets: a"):                                                                                               "",
 
 		"oauthProvider: {name: p, issuer: 'https://idp', audiences: a, groupsClaim: groups}\nlistener: {host: localhost, oauthProvider: p}\n" +
 			"policy: {enableVhostPolicy: yes}\nvhost: [" + with(tenant, "a") + ", " + with(tenant, "b") + "]": `error: a login that names the group "staff"`,

@@ -16,7 +16,7 @@ func (b *builder) applyNetworkDefaults(e *entity, l *Listener) {
 	if loopback(l.Host) || l.AllowInsecure || replaced {
 		return
 	}
-	if l.SSLProfile != "" && e.given["requireSsl"] == nil && e.given["requireEncryption"] == nil {
+	if l.SSLProfile != "" && e.given["requireSsl"] == nil && !l.RequireEncrypted {
 		l.RequireSSL = true
 		if b.migrating {
 			b.reporter.add(Problem{
@@ -26,16 +26,17 @@ func (b *builder) applyNetworkDefaults(e *entity, l *Listener) {
 			return // whether TLS demands a certificate, and so is a login, depends on this repair
 		}
 	}
-	if !l.OpenByOmission() {
-		return
-	}
-	if e.given["authenticatePeer"] != nil || l.listsAnonymous() {
-		l.DeclaredOpen = true
-		return
-	}
-	if !b.migrating && b.namesLogin(l) {
+	switch {
+	case e.given["authenticatePeer"] != nil || l.listsAnonymous():
+		l.DeclaredOpen = l.Open()
+	case !l.Open() && (l.takesAMQP() || l.SASLUsersFile == ""): // a port for monitoring needs a login only if it has users
+	case !b.migrating && b.namesLogin(l):
 		l.AuthenticatePeer = true
-	} else if !b.flawed(e) { // the mistake may be a misspelt authenticatePeer
+		if l.SSLProfile == "" && l.SASLUsersFile != "" && l.Allows(sasl.MechanismPlain) {
+			b.warn(e.posOf("saslUsersFile"), "clients may send their passwords without encryption; set sslProfile in the listener "+
+				`("sluice mesh init --client-hosts HOST" sets up a router with its own certificates), or authenticatePeer: yes if this is intended`)
+		}
+	case !b.flawed(e): // the mistake may be a misspelt authenticatePeer
 		b.reporter.add(noLogin(l))
 	}
 }

@@ -27,7 +27,9 @@ func TestNetworkDefaults(t *testing.T) {
 		"saslUsersFile: u, sslProfile: s":   "login TLS",
 
 		"saslUsersFile: u, sslProfile: s, requireSsl: no":         "login",
-		"saslUsersFile: u, sslProfile: s, requireEncryption: no":  "login",
+		"saslUsersFile: u, sslProfile: s, requireEncryption: no":  "login TLS",
+		"saslUsersFile: u, sslProfile: s, requireEncryption: yes": "login",
+		"http: yes, websockets: no, saslUsersFile: u":             "login",
 		"saslUsersFile: u, sslProfile: s, authenticatePeer: no":   "TLS",
 		"saslMechanisms: EXTERNAL, sslProfile: s":                 "TLS", // which demands the certificate
 		"saslMechanisms: EXTERNAL, sslProfile: s, requireSsl: no": "login",
@@ -50,6 +52,17 @@ func TestNetworkDefaults(t *testing.T) {
 		}
 		if got := strings.Join(got, " "); got != want {
 			t.Errorf("%s: got %q, want %q", attributes, got, want)
+		}
+	}
+}
+
+func TestPasswordsWithoutTLSCauseAWarning(t *testing.T) {
+	for attributes, warns := range map[string]bool{
+		"": true, "sslProfile: s": false, "authenticatePeer: yes": false, "saslMechanisms: SCRAM-SHA-256": false, "host: localhost": false,
+	} {
+		c := loadElsewhere(t, "sslProfile: {name: s, certFile: c}\nlistener: {saslUsersFile: u, "+attributes+"}")
+		if got := c.Warnings.Error(); strings.Contains(got, "passwords without encryption") != warns {
+			t.Errorf("%s: %s", attributes, got)
 		}
 	}
 }

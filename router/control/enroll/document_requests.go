@@ -56,6 +56,7 @@ type SiteAnswer struct {
 	Reach Reach  `json:"reach"`
 	DocumentStatus
 	Preview
+	Checked  bool     `json:"checked,omitempty"`  // the preview would have refused unsafe access rules; 0.8 does not
 	Omitted  int      `json:"omitted,omitempty"`  // lines that did not fit
 	Reattach []string `json:"reattach,omitempty"` // the result of Configurable.StaleAddresses
 }
@@ -109,7 +110,7 @@ func (k *documentKeeper) servePreview(_ context.Context, q overlay.Request) ([]b
 		return nil, err
 	}
 	status, _ := k.member.DocumentStatus()
-	a := SiteAnswer{DocumentStatus: DocumentStatus{Version: status.Version, Newest: k.current().Newest().version()}}
+	a := SiteAnswer{Checked: true, DocumentStatus: DocumentStatus{Version: status.Version, Newest: k.current().Newest().version()}}
 	draft := &Document{documentPayload: documentPayload{Content: q.Body, Checked: true}}
 	if len(q.Secret) > 0 {
 		draft.Verifiers = q.Secret

@@ -191,6 +191,12 @@ type Caller struct {
 	MultiTenant bool `json:",omitempty"`
 }
 
+// IsLocalhost reports whether a client from an address is on the router's machine, wherever it connects to. Other loopback
+// addresses do not count, because Istio's sidecar connects from 127.0.0.6.
+func IsLocalhost(from netip.Addr) bool {
+	return from.Unmap() == netip.AddrFrom4([4]byte{127, 0, 0, 1}) || from == netip.IPv6Loopback()
+}
+
 // Anonymous is the user who has not logged in.
 const Anonymous = access.Anonymous
 

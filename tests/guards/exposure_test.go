@@ -107,7 +107,7 @@ type port struct {
 // attributes returns the settings of the listener, as names and values in turn.
 func (p port) attributes() []string {
 	list := []string{"host", "0.0.0.0", "port", "0", "role", p.role, "http", fmt.Sprint(p.ws)}
-	for name, value := range p.entrance.listener {
+	for name, value := range p.listener {
 		list = append(list, name, fmt.Sprint(value))
 	}
 	return list
@@ -123,7 +123,7 @@ func (p port) load(withListener bool, o config.Overrides) (*config.Config, error
 		}
 	}
 	text := fmt.Sprintf("router: {id: R, mode: interior, shutdownTimeoutSeconds: 0, %s}\nlistener:\n%s"+
-		"sslProfile:\n- {name: tls, certFile: DIR/cert, privateKeyFile: DIR/key, caCertFile: DIR/ca}\n%s", p.entrance.router, listeners, p.entrance.sections)
+		"sslProfile:\n- {name: tls, certFile: DIR/cert, privateKeyFile: DIR/key, caCertFile: DIR/ca}\n%s", p.router, listeners, p.sections)
 	c, problems := config.LoadText("router.yaml", strings.ReplaceAll(text, "DIR", p.dir), config.Options{Overrides: o})
 	return c, problems.Err()
 }
@@ -218,7 +218,7 @@ func (p port) check(opened error) {
 	admitted := func(l login) bool {
 		l.from = otherMachine
 		peer := p.connect(l)
-		if l.user == "" && p.entrance.listener["oauthProvider"] != nil { // a client of $cbs may connect, but gets no link without a token
+		if l.user == "" && p.listener["oauthProvider"] != nil { // a client of $cbs may connect, but gets no link without a token
 			return peer.until(begin) != nil && peer.mayAttach()
 		}
 		return peer.until(begin) != nil

@@ -174,7 +174,7 @@ func TestDiff_EverySection(t *testing.T) {
 func TestDiff_SeesEveryChange(t *testing.T) {
 	t.Parallel()
 	text := harness.Listeners("name: l\nopenProperties: {\"k\": 1}\nlinkCapacity: 250",
-		"address {\nprefix: a/\nwaypoint: yes\negressPhase: 0\npriority: 0\n}\nvhost {\nhostname: v\n}\npolicy {\ndefaultVhost: \"\"\n}",
+		"address {\nprefix: a/\nwaypoint: yes\negressPhase: 0\npriority: 0\n}\nvhost {\nhostname: v\n}\npolicy {\nenableVhostPolicy: no\ndefaultVhost: \"\"\n}",
 		fmt.Sprintf("connector {\nname: c\nport: %d\npolicyVhost: v\nsaslUsername: u\nsaslPassword: pass:hunter2\n}\n", harness.FreePort(t)))
 	b := harness.Start(t, text)
 	if got := diff(t, b, text); got != "? connector c: saslPassword cannot be compared; if it has changed, the router reconnects" {

@@ -18,8 +18,16 @@ import (
 	"sluice/tests/pki"
 )
 
+// changedInOpenSSL are the cases that OpenSSL 3.0 decides one way and 3.6 the other. The router follows 3.6.
+var changedInOpenSSL = []string{"root lists its own serial", "only a delta CRL"}
+
 func TestOpenSSL_Verify(t *testing.T) {
 	tool := harness.Tool(t, "openssl")
+	var major, minor int
+	if _, err := fmt.Sscanf(openssl(t, "", "version"), "%s %d.%d", new(string), &major, &minor); err != nil {
+		t.Fatalf("the version of %s is unknown: %v", tool, err)
+	}
+	old := slices.Compare([]int{major, minor}, []int{3, 6}) < 0
 	for _, c := range pki.Cases {
 		t.Run(c.Name, func(t *testing.T) {
 			for _, chainFile := range []bool{false, true} {
@@ -33,7 +41,11 @@ func TestOpenSSL_Verify(t *testing.T) {
 					if theirs != nil && !strings.Contains(string(out), "verification failed") {
 						t.Fatalf("openssl made no decision: %s", out)
 					}
-					if ours := f.Handshake(purpose == "sslclient"); (ours == nil) != (theirs == nil) {
+					accepts := theirs == nil
+					if old && slices.Contains(changedInOpenSSL, c.Name) {
+						accepts = c.Refusal == "" // the decision of 3.6
+					}
+					if ours := f.Handshake(purpose == "sslclient"); (ours == nil) != accepts {
 						t.Errorf("chain file %v, %s: sluice says %v, openssl says %s", chainFile, purpose, ours, out)
 					}
 				}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"regexp"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -354,11 +355,30 @@ func (c *Connector) attempt(ctx context.Context, at Place) (opened bool, err err
 	var dns *net.DNSError
 	c.noSuchHost.Store(errors.As(err, &dns) && dns.IsNotFound)
 	if err != nil {
-		return false, err
+		return false, adviseCertificate(err, c.TLS, at, "sslProfile")
 	}
 	// RabbitMQ 3 refuses a wrong password after three seconds.
 	c.waitsFor("the peer has not accepted the login yet")
-	return c.Serve(ctx, at, p)
+	opened, err = c.Serve(ctx, at, p)
+	if c.TunnelTLS != nil {
+		return opened, adviseCertificate(err, c.TunnelTLS, at, "tunnelSslProfile")
+	}
+	return opened, adviseCertificate(err, c.TLS, at, "sslProfile")
+}
+
+// certificateRequired matches the TLS alert as crypto/tls and package driver word it.
+var certificateRequired = regexp.MustCompile(`tls: certificate required|\(certificate required\)`)
+
+// adviseCertificate adds the remedy to an error that reports the TLS alert "certificate required". That alert arrives after
+// the client's part of the handshake, so it fails the layer above the TLS layer that profileAttr configures.
+func adviseCertificate(err error, layer func(Place) *tls.Config, at Place, profileAttr string) error {
+	if err == nil || layer == nil || !certificateRequired.MatchString(err.Error()) {
+		return err
+	}
+	if len(layer(at).Certificates) > 0 { // crypto/tls withholds a certificate whose CA the server has not listed
+		return fmt.Errorf("%w; the certFile of the connector's %s must come from a CA that the peer trusts", err, profileAttr)
+	}
+	return fmt.Errorf("%w; set certFile and privateKeyFile in the connector's %s", err, profileAttr)
 }
 
 // Dial makes an additional connection to the same server, which does not affect the connector's status.

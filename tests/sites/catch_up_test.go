@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -186,6 +187,72 @@ func TestHubWaitsForItsStragglers(t *testing.T) {
 			m.connected("rome", "paris", "shop")
 		})
 	}
+}
+
+// An edge site that stays ahead of its hub, and keeps trying, does not extend the time that the hub gives its stragglers.
+func TestSiteAheadDoesNotProtectStragglers(t *testing.T) {
+	withMesh(t, func(m *mesh) {
+		m.add("rome", enroll.Interior, "paris")
+		m.add("shop", enroll.Edge, "rome")
+		m.add("kiosk", enroll.Edge, "paris")
+		m.stop("shop")
+		m.stop("rome")
+		m.publishYAML("address: [{prefix: a}]")
+		backup := m.storedDocuments("paris")
+		m.publishYAML("address: [{prefix: b}]")
+		m.stop("kiosk")
+		m.stop("paris")
+		m.ok(os.WriteFile(m.dir("paris").Path(documentJSON), backup, 0o600))
+		m.blockOverlay("shop", "kiosk")
+		m.start("rome")
+		m.start("shop")
+		m.start("kiosk", "host: paris", "host: rome", "peerIds: paris", "peerIds: rome")
+		m.connected("rome", "shop")
+		m.start("paris")
+		time.Sleep(30 * time.Second)
+		m.connected("rome", "paris")
+	})
+}
+
+// The only site with passwords is restored from a backup that is older than they are.
+func TestRestoredHubRoutesWithoutLostPasswords(t *testing.T) {
+	withClientSites(t, func(m *mesh) {
+		const users = "user: [{name: ann, password: second}]\n"
+		m.addClient("app", "rome")
+		m.addClient("gone", "rome")
+		m.publishYAML("user: [{name: ann, password: first}]\n" + admitting("ann, app, gone"))
+		m.stop("rome")
+		m.stop("shop")
+		backup := m.storedDocuments("paris")
+		second := m.publishYAML(users + admitting("ann, app"))
+		m.stop("paris")
+		m.ok(os.WriteFile(m.dir("paris").Path(documentJSON), backup, 0o600))
+		m.start("paris")
+		time.Sleep(retryTime)
+		m.connected("paris") // the passwords may still come
+		time.Sleep(time.Minute)
+		m.connected("paris", "kiosk")
+		if got := fmt.Sprint(m.outdatedSites("paris")); !strings.Contains(got, `run "sluice mesh apply"`) {
+			t.Errorf("the problems do not give the remedy: %s", got)
+		}
+
+		// Sites that have missed the change cannot get the passwords either.
+		m.start("rome", m.forClients("rome", "")...)
+		m.start("shop", m.forClients("shop", "")...)
+		time.Sleep(time.Minute)
+		m.connected("paris", "kiosk", "rome", "shop")
+		m.inForce(second, "paris", "rome", "shop")
+		m.login("rome", m.asClient("app"))
+		m.refused("a client that has lost the permission", clientAt("rome"), m.asClient("gone"))
+		m.loginFails("rome", m.asUser("ann", "first"), tryAgain)
+		m.loginFails("rome", m.asUser("ann", "second"), tryAgain)
+
+		m.publishYAML(users + admitting("ann, app"))
+		m.login("rome", m.asUser("ann", "second"))
+		if got := m.outdatedSites("rome"); got != nil {
+			t.Errorf("problems remain: %s", got)
+		}
+	})
 }
 
 // The SASL outcomes auth and sys-temp, as go-amqp reports them.

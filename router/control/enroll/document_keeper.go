@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +19,8 @@ const (
 	// documentGrace is how long a version may take to come into force before that is a problem.
 	documentGrace = 5 * time.Second
 	documentRetry = 10 * time.Second
+	// verifierTimeout is how long a version waits for password verifiers that no neighbour offers.
+	verifierTimeout = 30 * time.Second
 )
 
 // A Configurable is the router that a Member configures. Calls may be concurrent.
@@ -48,6 +51,10 @@ type documentKeeper struct {
 
 	oldAccess atomic.Bool // the newest document has failed with ErrOldAccess
 
+	// The version whose password verifiers are missing, and when the wait for them ends. Only run's goroutine uses these.
+	awaited    int64
+	awaitedEnd time.Time
+
 	mu      sync.Mutex // guards the fields below; never held during I/O
 	docs    Documents
 	status  DocumentStatus
@@ -55,7 +62,7 @@ type documentKeeper struct {
 	lagging []LaggingSite // only at the CA
 
 	settled  int64 // see Versions.Document
-	complete bool  // the last round has not waited for password verifiers
+	complete bool  // no password verifiers were missing in the last round
 }
 
 // newDocumentKeeper reads the site's documents, and registers their items and request handlers with the member's overlay.
@@ -182,6 +189,9 @@ func (k *documentKeeper) run(ctx context.Context) {
 // errNoVerifiers is normal for a short time, because the password verifiers arrive after their document.
 var errNoVerifiers = errors.New("its password verifiers have not arrived")
 
+// errLostVerifiers arises if only edge sites without the users have a version, as after the only interior site is restored.
+var errLostVerifiers = errors.New(`its users cannot log in, because no connected site has their passwords; run "sluice mesh apply" with the passwords`)
+
 // round stores the documents and then applies them, in that order so that a restart does not go back to an older version. It
 // reports whether it is done; false asks for a retry.
 func (k *documentKeeper) round(ctx context.Context) bool {
@@ -200,8 +210,8 @@ func (k *documentKeeper) round(ctx context.Context) bool {
 	k.mu.Lock()
 	k.docs.applied = max(k.docs.applied, version)
 	k.settled = max(k.settled, version)
-	k.complete = !errors.Is(refusal, errNoVerifiers)
-	if k.complete {
+	k.complete = !docs.awaitsVerifiers()
+	if !errors.Is(refusal, errNoVerifiers) {
 		k.settled = docs.Newest().Version
 	}
 	k.mu.Unlock()
@@ -215,11 +225,17 @@ func (k *documentKeeper) round(ctx context.Context) bool {
 // apply puts the best possible document in force. It returns the version in force and, if that is not the newest, the
 // reason.
 func (k *documentKeeper) apply(docs Documents) (version int64, refusal error) {
+	candidates := docs.Candidates()
 	if docs.awaitsVerifiers() {
 		refusal = errNoVerifiers
+		if !k.expectsVerifiers(docs.Newest().Version) {
+			// Without users the site can route again. With the older version, it would have to stay out of the mesh.
+			refusal = errLostVerifiers
+			candidates = slices.Compact(slices.Insert(candidates, 0, docs.Newest()))
+		}
 	}
 	router := k.member.opts.Router
-	for _, d := range docs.Candidates() {
+	for _, d := range candidates {
 		var err error
 		if router != nil {
 			err = router.ApplyDocument(k.member.dir, d)
@@ -233,6 +249,14 @@ func (k *documentKeeper) apply(docs Documents) (version int64, refusal error) {
 	}
 	status, _ := k.member.DocumentStatus()
 	return status.Version, refusal
+}
+
+// expectsVerifiers reports whether the missing password verifiers of a version may still arrive soon.
+func (k *documentKeeper) expectsVerifiers(version int64) bool {
+	if k.awaited != version || k.member.node.Offered(usersKind, uint64(version)) {
+		k.awaited, k.awaitedEnd = version, time.Now().Add(verifierTimeout)
+	}
+	return time.Now().Before(k.awaitedEnd)
 }
 
 func (k *documentKeeper) report(version, newest int64, refusal error) {

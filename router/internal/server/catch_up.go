@@ -40,7 +40,8 @@ type siteVersions struct {
 type rejoin struct {
 	mu       sync.Mutex // guards the fields below
 	active   bool
-	deadline time.Time // for the stragglers; zero until the site itself has caught up
+	deadline time.Time       // for the stragglers; zero until there have been any
+	versions enroll.Versions // the site's own when the deadline was set; only newer ones extend it
 }
 
 // behindError returns the error that closes a connection because a site has to catch up.
@@ -79,7 +80,8 @@ func statedVersions(open *frames.Open) (v enroll.Versions) {
 }
 
 // checkCurrent refuses the connection of a site, once checkSite has verified its name, if this site has to catch up with it.
-// An edge site that overstates its versions only keeps itself out.
+// A site that overstates its versions keeps itself out. It can also make this site wait for stragglers, but cannot extend
+// their deadline.
 func (s *Server) checkCurrent(c *connection, open *frames.Open) *amqp.Error {
 	m := s.member(c.Profile)
 	if m == nil || !c.isSite() {
@@ -89,7 +91,7 @@ func (s *Server) checkCurrent(c *connection, open *frames.Open) *amqp.Error {
 	s.rejoin.mu.Lock()
 	defer s.rejoin.mu.Unlock()
 	if m.Behind(peer.name, peer.Versions) {
-		s.rejoin.active, s.rejoin.deadline = true, time.Time{}
+		s.rejoin.active = true
 		if !s.isEdgeSite(c) {
 			m.ExpectContact()
 		}
@@ -116,8 +118,8 @@ func (s *Server) awaitStragglersLocked(m *enroll.Member, peer *siteVersions) *am
 		r.active = own.Min(peer.Versions) != own // otherwise the peer is old too, and the mesh is still to come
 		return nil
 	}
-	if r.deadline.IsZero() {
-		r.deadline = time.Now().Add(stragglerTimeout)
+	if r.deadline.IsZero() || r.versions != own {
+		r.deadline, r.versions = time.Now().Add(stragglerTimeout), own
 	}
 	refusal := behindError(stragglers[0].site.Load().name)
 	if time.Now().After(r.deadline) {

@@ -38,6 +38,14 @@ func (n *Node) Lacks(name string) bool {
 	})
 }
 
+// Offered reports whether a neighbour has announced at least this number of an item, and has not been asked for it in vain.
+func (n *Node) Offered(name string, number uint64) bool {
+	return slices.ContainsFunc(n.neighbours(), func(l *link) bool {
+		_, remote := l.status()
+		return remote.Items[name] >= number && remote.Items[name] > n.Rejected(l.Name, name)
+	})
+}
+
 // A rejection is a version of an item that has been fetched, and has not come into force.
 type rejection struct {
 	number uint64

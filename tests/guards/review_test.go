@@ -2,6 +2,8 @@ package guards
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -14,6 +16,7 @@ import (
 	"sluice/amqp/amqptest"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
+	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/router/control/entities"
 )
@@ -37,6 +40,9 @@ func (r *rig) predict(running, next *config.Config) string {
 }
 
 const loginRequired = "authenticatePeer: yes, "
+
+// withCAs is an edit that gives the sslProfile another caCertFile, and no CRL.
+func withCAs(file string) []string { return []string{"DIR/ca, crlFile: DIR/crl", "DIR/" + file} }
 
 // A reload closes a connection, after "check --diff" has said so, exactly if the listener would now refuse it.
 func TestReloadClosesWhatItWouldRefuse(t *testing.T) {
@@ -67,9 +73,13 @@ func TestReloadClosesWhatItWouldRefuse(t *testing.T) {
 		{name: "passwords too", transport: secure, login: holder, before: certificates, after: loginRequired + "saslMechanisms: EXTERNAL PLAIN"},
 		{name: "revoked", transport: secure, login: holder, roles: allRoles, before: certificates, after: certificates, edits: []string{"DIR/crl", "DIR/newer"}, why: "has been revoked"},
 		{name: "another is revoked", transport: secure, login: holder, roles: allRoles, before: certificates, after: certificates, edits: []string{"DIR/crl", "DIR/copy"}},
+		{name: "CA removed", transport: secure, login: holder, roles: allRoles, before: certificates, after: certificates, edits: withCAs("other"), why: "no longer trusted"},
+		{name: "CA added", transport: secure, login: holder, roles: allRoles, before: certificates, after: certificates, edits: withCAs("both")},
+		{name: "CA removed, no certificate", transport: secure, login: alice, before: loginRequired, after: loginRequired, edits: withCAs("other")},
+		{name: "WebSocket, CA removed", transport: transport{ws: true, tls: true}, login: holder, before: certificates, after: certificates, edits: withCAs("other"), why: "no longer trusted"},
 		{name: "role", roles: "inter-router edge", edits: []string{"role: inter-router", "role: normal", "role: edge", "role: normal"}, why: "another role"},
 		{name: "role for brokers", edits: []string{"role: normal", "role: route-container"}},
-		{name: "HTTP", edits: []string{"http: false", "http: true"}, why: "this kind of connection"},
+		{name: "HTTP", edits: []string{"http: false", "http: true"}, why: "AMQP without WebSocket"},
 		{name: "tenant", after: "multiTenant: yes, policyVhost: acme", why: "another vhost or tenant"},
 		{name: "balancer removed", transport: transport{proxy: true}, login: login{from: "192.0.2.7", user: "alice"}, edits: []string{"proxyProtocolFrom: 127.0.0.1, ", ""}, why: "at this address"},
 		{name: "WebSocket, another setting", transport: transport{ws: true}, after: "idleTimeoutSeconds: 60"},
@@ -77,7 +87,7 @@ func TestReloadClosesWhatItWouldRefuse(t *testing.T) {
 		{name: "WebSocket, login that the peer has", transport: transport{ws: true}, login: alice, after: loginRequired},
 		{name: "WebSocket, TLS", transport: transport{ws: true}, after: "requireSsl: yes", why: "now requires TLS"},
 		{name: "WebSocket, revoked", transport: transport{ws: true, tls: true}, login: holder, before: certificates, after: certificates, edits: []string{"DIR/crl", "DIR/newer"}, why: "has been revoked"},
-		{name: "WebSocket, turned off", transport: transport{ws: true}, after: "websockets: no", why: "this kind of connection"},
+		{name: "WebSocket, turned off", transport: transport{ws: true}, after: "websockets: no", why: "no longer accepts WebSocket connections"},
 		{name: "origin removed", transport: transport{ws: true}, login: page, before: "websocketOrigins: shop.example", after: "websocketOrigins: a.example", why: "no longer in websocketOrigins"},
 		{name: "origin added", transport: transport{ws: true}, login: page, before: "websocketOrigins: shop.example", after: "websocketOrigins: a.example shop.example"},
 	} {
@@ -155,6 +165,94 @@ func TestChangedCRLFileClosesOnlyTheRevoked(t *testing.T) {
 	must(t, os.Rename(filepath.Join(r.dir, "newer"), filepath.Join(r.dir, "crl")))
 	holder.want("the certificate of CN=alice has been revoked")
 	bob.alive()
+}
+
+// The router reads a changed caCertFile without a reload, but not one that is missing or half written.
+func TestChangedCAFileClosesOnlyItsClients(t *testing.T) {
+	r := &rig{T: t, credentials: newCredentials(t), role: "normal", transport: transport{tls: true}}
+	r.listener = loginRequired + "saslMechanisms: EXTERNAL PLAIN"
+	r.start(withCAs("both")...)
+	removed, kept := r.connect(login{cert: &r.good}), r.connect(login{cert: &r.foreign})
+	removed.want(begin)
+	kept.want(begin)
+	path := filepath.Join(r.dir, "both")
+	both, err := os.ReadFile(path)
+	must(t, err)
+	unchanged := r.config(withCAs("both")...)
+	for _, damage := range []func() error{
+		func() error { return os.WriteFile(path, both[:len(both)*3/4], 0o600) },
+		func() error { return os.WriteFile(path, nil, 0o600) },
+		func() error { return os.Remove(path) },
+	} {
+		must(t, damage())
+		_, _ = r.running.Reload(unchanged) // reads the file at once, and may report it
+		removed.alive()
+	}
+	must(t, os.Rename(filepath.Join(r.dir, "other"), path))
+	removed.want("no longer trusted")
+	kept.alive()
+}
+
+// publicSockets open every port on loopback. Connections to a listener with another host seem to have arrived at 192.0.2.1.
+type publicSockets struct{}
+
+func (publicSockets) Dial(context.Context, string, string) (net.Conn, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (publicSockets) Listen(_, address string) (net.Listener, error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil || strings.HasPrefix(address, "127.") {
+		return l, err
+	}
+	return publicListener{l}, nil
+}
+
+type publicListener struct{ net.Listener }
+
+func (l publicListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return publicConn{c}, nil
+}
+
+type publicConn struct{ net.Conn }
+
+func (publicConn) LocalAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 5671} }
+
+func TestNarrowedHost(t *testing.T) {
+	credentials := newCredentials(t)
+	for hosts, why := range map[string]string{
+		"0.0.0.0 192.0.2.2":           "at this address",
+		"0.0.0.0 192.0.2.1":           "",
+		"192.0.2.1 0.0.0.0 192.0.2.2": "at this address",
+		"192.0.2.1 192.0.2.2":         "",
+	} {
+		t.Run(hosts, func(t *testing.T) {
+			r := &rig{T: t, credentials: credentials, role: "normal", transport: transport{tls: true}, settings: settings{listener: loginRequired}}
+			var configs []*config.Config
+			for host := range strings.FieldsSeq(hosts) {
+				configs = append(configs, r.config("tested, host: 127.0.0.1, port: 0", "tested, host: "+host+", port: 5671"))
+			}
+			var err error
+			r.running, err = router.Start(router.Options{Config: configs[0], Sockets: publicSockets{}})
+			must(t, err)
+			t.Cleanup(func() { must(t, r.running.Close()) })
+			p := r.connect(login{user: "alice"})
+			p.want(begin)
+			for _, next := range configs[1:] {
+				_, err = r.running.Reload(next)
+				must(t, err)
+			}
+			if why == "" {
+				p.alive()
+			} else {
+				p.want(why)
+			}
+		})
+	}
 }
 
 // A client that deletes its own open listener through management, and so leaves only a secure one, gets the reply. It can do

@@ -75,6 +75,8 @@ func newCredentials(t *testing.T) *credentials {
 		"ca": encode("CERTIFICATE", ca.Leaf.Raw), "cert": encode("CERTIFICATE", c.good.Leaf.Raw), "key": encode("PRIVATE KEY", key),
 		"crl": crl(c.revoked), "copy": crl(c.revoked), "newer": crl(c.good),
 		"more":  append(encode("CERTIFICATE", ca.Leaf.Raw), encode("CERTIFICATE", ca.Leaf.Raw)...),
+		"other": encode("CERTIFICATE", other.Leaf.Raw),
+		"both":  append(encode("CERTIFICATE", other.Leaf.Raw), encode("CERTIFICATE", ca.Leaf.Raw)...),
 		"users": []byte("alice:{plain}pw\nbob:{plain}pw\n"), "page": []byte("text"),
 	} {
 		must(t, os.WriteFile(filepath.Join(c.dir, name), data, 0o600))

@@ -16,7 +16,8 @@ import (
 var (
 	errAddress     = amqp.Errorf(amqp.CondConnectionForced, "the listener no longer accepts connections at this address")
 	errRole        = amqp.Errorf(amqp.CondConnectionForced, "the listener now has another role")
-	errTransport   = amqp.Errorf(amqp.CondConnectionForced, "the listener no longer accepts this kind of connection")
+	errWebSocket   = amqp.Errorf(amqp.CondConnectionForced, "the listener no longer accepts WebSocket connections")
+	errOnlyHTTP    = amqp.Errorf(amqp.CondConnectionForced, "the listener now serves HTTP, and no longer accepts AMQP without WebSocket")
 	errOrigin      = amqp.Errorf(amqp.CondConnectionForced, "the origin of the web page is no longer in websocketOrigins")
 	errNeedsTLS    = amqp.Errorf(amqp.CondConnectionForced, "the router now requires TLS")
 	errNeedsCert   = amqp.Errorf(amqp.CondConnectionForced, "the router now requires a client certificate")
@@ -54,7 +55,7 @@ func (l *Login) Proof(mechanism string) Proof {
 // An Entry describes how an accepted connection has got in.
 type Entry struct {
 	At        netip.AddrPort `json:"at,omitzero"`         // the router's end of the socket
-	AnyHost   bool           `json:"anyHost,omitempty"`   // its listener has all addresses of the machine
+	AnyHost   bool           `json:"anyHost,omitempty"`   // its listener has, or has had, all addresses of the machine
 	Forwarded bool           `json:"forwarded,omitempty"` // a load balancer has reported a peer on another machine
 	WebSocket bool           `json:"webSocket,omitempty"`
 	Origin    string         `json:"origin,omitempty"` // of a web page that needs to be in websocketOrigins
@@ -163,8 +164,10 @@ func (r *Record) checkPort(l *config.Listener) *amqp.Error {
 		return errAddress
 	case !r.hasRole(l) && (r.Role.BetweenRouters() || l.Role.BetweenRouters()):
 		return errRole
-	case e.WebSocket && !takesWebSockets, !e.WebSocket && l.HTTP:
-		return errTransport
+	case e.WebSocket && !takesWebSockets:
+		return errWebSocket
+	case !e.WebSocket && l.HTTP:
+		return errOnlyHTTP
 	case !websocket.AllowsOrigin(e.Origin, l.WebSocketOrigins):
 		return errOrigin
 	}

@@ -2,6 +2,7 @@ package login
 
 import (
 	"cmp"
+	"crypto/tls"
 
 	"sluice/amqp"
 	"sluice/router/access"
@@ -55,8 +56,8 @@ type Rules interface {
 	Users() (users *auth.Users, known bool)
 	// CheckMeshUser refuses a user of the mesh who has been removed or has another password.
 	CheckMeshUser() *amqp.Error
-	// Revocations is called only if the peer has a certificate.
-	Revocations() tlsprofile.Revocations
+	// Authorities is called only if the peer has a certificate.
+	Authorities() tlsprofile.Authorities
 	Policy() *policy.Rules
 }
 
@@ -81,8 +82,8 @@ func (r *Record) CheckLogin(heir *config.Listener, now Rules) *amqp.Error {
 // checkCredentials refuses a password or a certificate that is no longer valid.
 func (r *Record) checkCredentials(heir *config.Listener, now Rules) *amqp.Error {
 	if len(r.Certificates) > 0 {
-		if err := now.Revocations().Check(r.Certificates, r.Caller.Connector); err != nil {
-			return amqp.Errorf(amqp.CondUnauthorizedAccess, "%v", err)
+		if refusal := r.checkCertificate(heir, now.Authorities()); refusal != nil {
+			return refusal
 		}
 	}
 	switch {
@@ -94,6 +95,24 @@ func (r *Record) checkCredentials(heir *config.Listener, now Rules) *amqp.Error 
 		if users, known := now.Users(); known {
 			return CheckUser(users, r.PasswordUser)
 		}
+	}
+	return nil
+}
+
+// checkCertificate refuses a certificate that has been revoked, or whose CA has been removed.
+func (r *Record) checkCertificate(heir *config.Listener, now tlsprofile.Authorities) *amqp.Error {
+	if err := now.CheckRevoked(r.Certificates, r.Caller.Connector); err != nil {
+		return amqp.Errorf(amqp.CondUnauthorizedAccess, "%v", err)
+	}
+	if heir != nil && heir.ClientAuth() == tls.NoClientCert {
+		return nil // checkMethod refuses a peer that depends on its certificate
+	}
+	// Without caCertFile, a connector trusts the system's CAs, and a listener lets a client use its password.
+	if !now.HasCAs() && (r.Entry == nil || r.Entry.Proof != ByCertificate) {
+		return nil
+	}
+	if err := now.CheckIssuer(r.Certificates, r.Caller.Connector); err != nil {
+		return amqp.Errorf(amqp.CondConnectionForced, "%v", err) // the peer may have another certificate by now
 	}
 	return nil
 }

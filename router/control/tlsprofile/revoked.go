@@ -1,9 +1,11 @@
 package tlsprofile
 
 import (
+	"bytes"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 )
@@ -30,33 +32,85 @@ func (c *Chain) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-// Revocations are the CRLs of a profile's crlFile, with the CAs that may have signed them. The zero value revokes nothing.
-type Revocations struct{ trust *trust }
-
-// Revocations returns the CRLs in force. It returns none for a profile with a meshDir, whose CRL package enroll applies.
-func (p *Profile) Revocations() Revocations {
-	if p == nil || p.Enrolled() {
-		return Revocations{}
-	}
-	return Revocations{&p.current.Load().trust}
+// Authorities are the CAs and CRLs of a profile, as they apply to a peer that is connected already. The zero value refuses
+// nobody.
+type Authorities struct {
+	trust    *trust
+	verified bool // the peer's handshake has used these very CAs
 }
 
-// LoadRevocations returns the Revocations that a profile would have. It does not need the profile's key.
-func LoadRevocations(spec Spec) (Revocations, error) {
-	if spec.CRLFile == "" || spec.MeshDir != "" {
-		return Revocations{}, nil
+// Authorities returns the CAs and CRLs in force, for a peer whose handshake began at this time with the profile old. It
+// returns none for a profile with a meshDir, whose CAs and CRL package enroll applies.
+func (p *Profile) Authorities(old *Profile, began time.Time) Authorities {
+	if p == nil || p.Enrolled() {
+		return Authorities{}
+	}
+	return Authorities{&p.current.Load().trust, !p.differs(old, began)}
+}
+
+// LoadAuthorities returns the Authorities that a profile would have. It does not need the profile's key.
+func LoadAuthorities(spec Spec) (Authorities, error) {
+	if spec.MeshDir != "" {
+		return Authorities{}, nil
 	}
 	m, problems := load(Spec{CACertFile: spec.CACertFile, CRLFile: spec.CRLFile})
 	if m == nil {
-		return Revocations{}, joined(problems, "")
+		return Authorities{}, joined(problems, "")
 	}
-	return Revocations{&m.trust}, nil
+	return Authorities{trust: &m.trust}, nil
 }
 
-// Check returns an error if the certificate of a connected peer, or that of a CA above it, has been revoked. A CRL that is
+// HasCAs reports whether the profile has a caCertFile.
+func (a Authorities) HasCAs() bool { return a.trust != nil && len(a.trust.list) > 0 }
+
+// CheckIssuer returns an error if a connected peer's certificate no longer leads to a trust anchor in caCertFile. It ignores
+// validity periods, because expiry does not end a connection.
+func (a Authorities) CheckIssuer(peer Chain, isServer bool) error {
+	if a.trust == nil || a.verified || len(peer) == 0 {
+		return nil
+	}
+	v := &a.trust.clients
+	if isServer {
+		v = &a.trust.servers
+	}
+	if v.leadsToAnchor(peer, a.trust.list) {
+		return nil
+	}
+	return fmt.Errorf("the issuer of the certificate of %s is no longer trusted by caCertFile", peer[0].Subject)
+}
+
+// maxSignatureChecks limits the work that a peer's certificates can cause. crypto/x509 has the same limit.
+const maxSignatureChecks = 100
+
+// leadsToAnchor reports whether signatures lead from the peer's certificate to an anchor among cas, which are those of v.
+func (v *verifier) leadsToAnchor(peer Chain, cas []*x509.Certificate) bool {
+	candidates := slices.Concat(cas, peer[1:])
+	reached, checks := Chain{peer[0]}, 0
+	for i := 0; i < len(reached); i++ {
+		c := reached[i]
+		if v.levels[string(c.Raw)] == rejected {
+			continue
+		}
+		if slices.ContainsFunc(cas, c.Equal) && !slices.ContainsFunc(v.intermediates, c.Equal) {
+			return true
+		}
+		for _, ca := range candidates {
+			if checks == maxSignatureChecks || !bytes.Equal(ca.RawSubject, c.RawIssuer) || slices.ContainsFunc(reached, ca.Equal) {
+				continue
+			}
+			checks++
+			if c.CheckSignatureFrom(ca) == nil {
+				reached = append(reached, ca)
+			}
+		}
+	}
+	return false
+}
+
+// CheckRevoked returns an error if the certificate of a connected peer, or that of a CA above it, has been revoked. A CRL that is
 // missing or has expired keeps new connections out, but is no reason to end an open one.
-func (r Revocations) Check(peer Chain, isServer bool) error {
-	t := r.trust
+func (a Authorities) CheckRevoked(peer Chain, isServer bool) error {
+	t := a.trust
 	if t == nil || t.revocation == nil || len(peer) == 0 {
 		return nil
 	}

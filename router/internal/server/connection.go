@@ -69,6 +69,7 @@ type connection struct {
 	tenants     bool                     // each vhost has addresses of its own
 	acceptedBy  *listener                // nil for a connector
 	heir        atomic.Pointer[listener] // see current; nil until acceptedBy has been replaced
+	hadAnyHost  atomic.Bool              // a listener before heir had all addresses of the machine
 	peerIDs     access.PeerIDs           // the setting peerIds at the time when the connection was made
 	guest       *policy.Guest
 	looks       bool // it is "sluice stat", and has only used management; guarded by the connection's lock

@@ -2,11 +2,13 @@ package server
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"strings"
+	"time"
 
 	"sluice/amqp/transport"
 	"sluice/router/access"
@@ -53,16 +55,23 @@ func (l *listener) guard(next http.Handler) http.Handler {
 	})
 }
 
-// dropOutdated applies closeOutdated and the CRLs to HTTP keep-alive connections, whose client certificate may have
-// been revoked. HTTP clients repeat the request on a new connection.
+// dropOutdated applies closeOutdated, the CAs and the CRLs to HTTP keep-alive connections, whose client certificate may no
+// longer be valid. HTTP clients repeat the request on a new connection.
 func (l *listener) dropOutdated(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.TLS != nil && l.profile != nil && (l.profile.Outdated(web.HandshakeStart(r)) || l.server.checkRevoked(r.TLS) != nil ||
-			l.profile.Revocations().Check(r.TLS.PeerCertificates, false) != nil) {
+		if r.TLS != nil && l.profile != nil && l.isOutdated(r.TLS, web.HandshakeStart(r)) {
 			panic(http.ErrAbortHandler)
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+func (l *listener) isOutdated(state *tls.ConnectionState, began time.Time) bool {
+	if l.profile.Outdated(began) || l.server.checkRevoked(state) != nil {
+		return true
+	}
+	now := l.profile.Authorities(l.profile, began)
+	return now.CheckRevoked(state.PeerCertificates, false) != nil || now.CheckIssuer(state.PeerCertificates, false) != nil
 }
 
 // auth returns the authentication for HTTP requests, or nil if the listener does not have authenticatePeer.

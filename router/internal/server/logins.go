@@ -54,7 +54,8 @@ func (c *connection) recordAt(l *listener) login.Record {
 	return login.Record{
 		Listener: l.cfg.Key(), Socket: l.cfg.Network() + l.cfg.Address(), UsersFile: l.cfg.UsersFile(),
 		Entry: &login.Entry{
-			At: c.at, AnyHost: login.AnyHost(l.cfg), Forwarded: c.forwarded, WebSocket: c.WebSocket, Origin: c.origin, TLS: c.TLS != nil,
+			At: c.at, AnyHost: c.hadAnyHost.Load() || login.AnyHost(l.cfg),
+			Forwarded: c.forwarded, WebSocket: c.WebSocket, Origin: c.origin, TLS: c.TLS != nil,
 		},
 	}
 }

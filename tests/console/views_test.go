@@ -29,7 +29,7 @@ func atBothWidths(t *testing.T, b *browser.Page, name string, onPhone ...string)
 func TestTopicsRulesAndPermissions(t *testing.T) {
 	plan := harness.Pair().WithEdge("factory-edge", "B")
 	plan.Self = "stuckDeliverySeconds: 1"
-	plan.Entities = "address {\n prefix: sensors\n distribution: topic\n}\nvhost {\n hostname: shop\n groups: {\n billing: {\n users: tom, ann\n remoteHosts: *\n sources: orders\n allowDynamicSource: yes\n }\n }\n}\n"
+	plan.Entities = "address {\n prefix: sensors\n distribution: topic\n}\npolicy {\n enableVhostPolicy: no\n}\nvhost {\n hostname: shop\n groups: {\n billing: {\n users: tom, ann\n remoteHosts: *\n sources: orders\n allowDynamicSource: yes\n }\n }\n}\n"
 	plan.Nodes[1].Entities = "address {\n prefix: jobs\n redeliver: yes\n}\n"
 	m := harness.StartMesh(t, plan)
 	m.WaitTrunks()

@@ -5,6 +5,7 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
 )
 
 // A pause frees a stream link only if no streamed message occupies it.
@@ -169,5 +170,17 @@ func TestSender_RecallsOnlyJobsThatBecomeDeadLetters(t *testing.T) {
 	s.RecallJobs(func(Address) bool { return true }, func(Address) { t.Error("the job was recalled") })
 	if len(s.taken) != 1 {
 		t.Error("the job has left the worker's link")
+	}
+}
+
+// The sender sees the strongest outcome of all copies, and the first of equally strong ones.
+func TestTally_YieldsOnlyToAStrongerOutcome(t *testing.T) {
+	ascending := []messaging.DeliveryState{{}, settle.Unmatched, messaging.Released, settle.Failed, messaging.Accepted, messaging.Rejected(nil)}
+	for i, kept := range ascending {
+		for j, next := range ascending {
+			if got := (&tally{state: kept}).yieldsTo(&next); got != (j > i) {
+				t.Errorf("outcome %d (%v) yields to outcome %d (%v): %t", i, kept.Kind, j, next.Kind, got)
+			}
+		}
 	}
 }

@@ -64,6 +64,20 @@ func TestAnonymousRouted_Terminus(t *testing.T) {
 	})
 }
 
+// A batch whose messages need different links is split. The plain message before it must not get lost in that.
+func TestAnonymousRouted_PlainMessageBeforeQueueAndTopic(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{LinkRoutes: orders})
+		plain, b, p := r.Receiver("plain", "q", 10), newStoringBroker(r, false), newRelayClient(r)
+		p.Write(p.frame(true, "q", "0"), p.frame(false, "orders", "1", 0), p.frame(false, "orders", "2", 1))
+		p.wantOutcome(1, 2, "accepted")
+		b.wantAsked(t, "orders[queue]", "orders[topic]")
+		if n := len(messagesAt(plain)); n != 1 {
+			t.Errorf("the plain receiver has %d messages, want 1", n)
+		}
+	})(t)
+}
+
 // A route wins over plain receivers, as for a link with that target, also while it leads to nobody.
 func TestAnonymousRouted_RouteWins(t *testing.T) {
 	bubbles(func(t *testing.T) {

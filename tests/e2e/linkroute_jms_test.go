@@ -547,3 +547,27 @@ func TestPerClient_SessionLimitBetweenRouters(t *testing.T) {
 		}))
 	}
 }
+
+// A broker may still hold both container-ids from earlier connections. The connector must not insist on the second.
+func TestConnector_AlternatesContainerIDs(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.NewMesh(t, bubble.Options{}, "A").Router("A")
+		p := r.Accept(config.Connector{Name: "broker", Role: config.RoleRouteContainer})
+		var ids []string
+		for range 3 {
+			var open frames.Open
+			login(p).Decode(&open)
+			ids = append(ids, open.ContainerID)
+			taken := &amqp.Error{Condition: amqp.CondInvalidField, Info: encodedMap("invalid-field", amqp.Symbol("container-id"))}
+			p.Write(Open("broker"), &frames.Close{Error: taken})
+			p.Until("the router answers", "close")
+			p.Drop()
+			if len(ids) < 3 {
+				p = r.Await("peer:route-container")()
+			}
+		}
+		if ids[0] != "A" || ids[1] == "A" || ids[2] != "A" {
+			t.Errorf("the container-ids are %q", ids)
+		}
+	})(t)
+}

@@ -208,3 +208,28 @@ func TestShutdown_DeafSenderKeepsNoEdgeRouter(t *testing.T) {
 		a.Ended()
 	})(t)
 }
+
+// An edge router keeps its uplink while any of its clients waits for an outcome, whichever of them has connected last.
+func TestShutdown_UplinkStaysForAnySender(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		m := bubble.NewMesh(t, bubble.Options{}, "A")
+		a, e := m.Router("A"), m.AddEdge(bubble.Options{}, "E")
+		e.Join(a)
+		m.Settle()
+		first := e.Receiver("first", "q", 0)
+		out, in := e.Sender("out", "q"), e.Receiver("in", "q", 10)
+		m.Settle()
+		out.Write(amqptest.With(amqptest.Transfer(0, 0), amqptest.Text("x")))
+		in.Until("the worker has the message", "transfer")
+		connections := a.Connections()
+		e.Stop()
+		time.Sleep(releasedWithin)
+		if a.Connections() != connections {
+			t.Error("the uplink has ended before the sender has its outcome")
+		}
+		in.Write(amqptest.Accept(0))
+		out.Until("the sender gets the outcome", "disposition")
+		first.WantAnything()
+		e.Ended()
+	})(t)
+}

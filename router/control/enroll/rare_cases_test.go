@@ -167,3 +167,17 @@ func TestOnlyAFailedDialIsUnreachable(t *testing.T) {
 		}
 	}
 }
+
+// A request file may come from a backup, or from before the clock was set back. No command waits for its reply.
+func TestRequestFromAnotherTimeIsNotServed(t *testing.T) {
+	m := &Member{dir: Dir(t.TempDir())}
+	for id, offset := range map[string]time.Duration{"past": -time.Hour, "future": time.Hour} {
+		m.serveCommand(t.Context(), id, encodeJSON(commandRequest{Created: time.Now().Add(offset)}), nil)
+		if m.dir.Has(id + replySuffix) {
+			t.Errorf("a request from the %s was served", id)
+		}
+	}
+	if m.serveCommand(t.Context(), "damaged", []byte("{"), nil); !m.dir.Has("damaged" + replySuffix) {
+		t.Error("a damaged request got no reply")
+	}
+}

@@ -1,9 +1,11 @@
 package problems
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"sluice/router/control/config"
 	"sluice/router/control/mesh/omitted"
 )
 
@@ -38,5 +40,18 @@ func TestWhichOmissionsHideReceivers(t *testing.T) {
 	}
 	if new(Snapshot).omitsAddresses() {
 		t.Error("receivers are hidden although nothing is omitted")
+	}
+}
+
+func TestSectionForANameAtTheLimit(t *testing.T) {
+	longest := "a." + strings.Repeat("b", MaxName-2)
+	for name, want := range map[string]string{
+		longest:        "pattern: " + config.Quote(longest),
+		longest + "b":  "prefix: " + config.Quote("a"),
+		longest + ".c": "prefix: " + config.Quote(longest),
+	} {
+		if got, _ := sectionFor(name); got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
 	}
 }

@@ -204,13 +204,16 @@ func TestCompoundBodiesAreSavedAsJSON(t *testing.T) {
 
 func TestResubmittedDeadLetterIsTheOriginalJob(t *testing.T) {
 	r := newLetterRouter(t)
-	job := encodeMessage(t, messaging.Message{
+	m := messaging.Message{
 		Header:             &messaging.Header{Durable: true, Priority: 7, HasPriority: true},
 		MessageAnnotations: encoding.Map{{Key: amqp.Symbol("x-opt-tenant"), Value: "a"}},
+		Properties:         &messaging.Properties{MessageID: "m-17", GroupID: "g"},
 		Body:               encoding.Map{{Key: "size", Value: 7}},
-	})
+	}
+	job := encodeMessage(t, m)
+	m.Properties.HasAbsoluteExpiryTime = true // the only difference, which a dead letter loses
 	rejected := r.start(command.ExitOK, "receive jobs --reject --count 1")
-	saved := r.save("jobs", "failed", client.Encoded(job, 0))
+	saved := r.save("jobs", "failed", client.Encoded(encodeMessage(t, m), 0))
 	rejected()
 	if !strings.Contains(saved, `"x-opt-sluice.failed-reason":"rejected"`) {
 		t.Fatalf("not a dead letter: %s", saved)

@@ -24,6 +24,7 @@ type traits struct {
 
 	durable, firstAcquirer bool
 	messageID              string
+	expiry                 int64 // the absolute-expiry-time, or 0 for none
 }
 
 // template encodes a message with these traits.
@@ -35,6 +36,7 @@ func (t traits) template(bodyBytes int, anonymous bool) *template {
 	if t.costly {
 		sections.ApplicationProperties = append(sections.ApplicationProperties, costlyProperty...)
 	}
+	sections.Properties.AbsoluteExpiryTime, sections.Properties.HasAbsoluteExpiryTime = t.expiry, t.expiry != 0
 	if t.messageID != "" {
 		sections.Properties.MessageID = t.messageID
 	}

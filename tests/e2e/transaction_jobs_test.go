@@ -17,6 +17,7 @@ func TestTransactionLastsForItsJob(t *testing.T) {
 		{Prefix: "plain", UnsettledTimeout: time.Minute},
 		{Prefix: "long", WorkQueue: true, UnsettledTimeout: time.Minute},
 		{Prefix: "short", WorkQueue: true, UnsettledTimeout: 10 * time.Second},
+		{Prefix: "jobs", WorkQueue: true},
 	}
 	for _, c := range []struct {
 		sources []string
@@ -27,7 +28,14 @@ func TestTransactionLastsForItsJob(t *testing.T) {
 		{[]string{"plain", "long", "short"}, 45, ""},
 		{[]string{"short"}, 15, ""},
 		{[]string{"long"}, 61, "unsettledTimeoutSeconds"},
-		{[]string{"plain"}, 21, "transactionTimeoutSeconds"},
+		{[]string{"short"}, 21, "unsettledTimeoutSeconds"},
+		{[]string{"plain"}, 55, ""},
+		{[]string{"plain"}, 61, "unsettledTimeoutSeconds"},
+		{[]string{"jobs"}, 600, ""},
+		{[]string{"unconfigured"}, 600, ""},
+		{[]string{"jobs", "long"}, 55, ""},
+		{[]string{"jobs", "short"}, 21, "unsettledTimeoutSeconds"},
+		{[]string{"long", "jobs"}, 61, "unsettledTimeoutSeconds"},
 	} {
 		t.Run(fmt.Sprint(c.sources, c.failure), bubbles(func(t *testing.T) {
 			n := localNetwork(t, o)
@@ -48,9 +56,51 @@ func TestTransactionLastsForItsJob(t *testing.T) {
 	}
 }
 
+// The worker sends a result before it has received anything, and commits long after the listener's timeout.
+func TestLongTransactionCommits(t *testing.T) {
+	onEachCoordinator(t, shortTransactions, func(t *testing.T, n *txnNetwork) {
+		worker, other := n.client().declare(), n.farClient()
+		jobs, results := worker.consumer("from"), other.consumer("to")
+		worker.post(worker.producer("to"), "", 2, 10)
+		job := other.transfer(other.producer("from"), noState, txnMessage("", 1, 10), false)
+		wantNumbers(t, worker.settleAll(jobs, inTxn(worker.txn, messaging.Accepted)), 1)
+		n.pass(5 * time.Minute)
+		commit := worker.ask(dischargeBody(worker.txn, false))
+		n.pass(time.Second)
+		wantNumbers(t, other.settleAll(results, messaging.Accepted), 1)
+		n.pass(time.Second)
+		if err := worker.rejection(commit); err != nil || other.outcome(job).Kind != messaging.StateAccepted {
+			t.Fatalf("the commit: %v; the job: %v", err, other.outcome(job).Kind)
+		}
+	})
+}
+
+// The transaction has no time limit, but an accepted job must not end with the router.
+func TestShutdownSavesTheJobOfAnOpenTransaction(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		o := localOptions(shortTransactions)
+		o.Addresses = []config.Address{
+			{Prefix: "q", WorkQueue: true, AcceptWhen: "queued", DeadLetterAddress: "failed"}, {Prefix: "failed", WorkQueue: true},
+		}
+		n := localNetwork(t, o)
+		worker, other := n.client().declare(), n.client()
+		jobs, letters := worker.consumer("q"), other.consumer("failed")
+		other.transfer(other.producer("q"), noState, txnMessage("", 1, 10), false)
+		wantNumbers(t, worker.settleAll(jobs, inTxn(worker.txn, messaging.Accepted)), 1)
+		n.near.Stop()
+		for range 100 {
+			n.pass(100 * time.Millisecond)
+			if saved := other.settleAll(letters, messaging.Accepted); len(saved) > 0 {
+				return
+			}
+		}
+		t.Error("the job has not become a dead letter")
+	})(t)
+}
+
 // Qpid JMS accepts a job in its transaction before the work. This receiver has no other job that could time out.
 func TestTransactedReceiverLosesItsRole(t *testing.T) {
-	for timeout, setting := range map[time.Duration]string{5 * time.Second: "transactionTimeoutSeconds", 30 * time.Second: "unsettledTimeoutSeconds"} {
+	for _, timeout := range []time.Duration{5 * time.Second, 30 * time.Second} {
 		t.Run(timeout.String(), bubbles(func(t *testing.T) {
 			o := localOptions(shortTransactions)
 			o.Addresses = []config.Address{{Prefix: "q", SingleActive: true, UnsettledTimeout: timeout}}
@@ -66,7 +116,7 @@ func TestTransactedReceiverLosesItsRole(t *testing.T) {
 			wantNumbers(t, hung.settleAll(first, inTxn(hung.txn, messaging.Accepted)), 1)
 			n.pass(max(timeout, 20*time.Second) + time.Second)
 			wantNumbers(t, standby.settleAll(second, messaging.Accepted), 3)
-			wantTxnError(t, hung.discharge(false), amqp.CondTransactionRollback, setting)
+			wantTxnError(t, hung.discharge(false), amqp.CondTransactionRollback, "unsettledTimeoutSeconds")
 			n.finish()
 		}))
 	}

@@ -2,6 +2,7 @@ package transaction
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -27,14 +28,15 @@ type holding struct {
 	byTarget map[target]*outbox
 	outcomes []heldOutcome
 
-	jobs    map[*links.Sender]heldJob // the first job of each outgoing link whose work queue has a timeout
-	timeout time.Duration             // limit of the phase collecting: the listener's, or a longer one of those queues
+	jobs    map[*links.Sender]heldJob // the first received message of each outgoing link
+	timeout time.Duration             // limit of the phase collecting: the listener's, or a longer one of those messages' addresses
+	timed   bool                      // one of those addresses has an unsettled timeout
 
 	required        map[target]Receivers // the addresses whose receivers the commit needs (receivers.go)
 	awaitsReceivers bool                 // awaitReceivers has made the discharge wait
 
 	timer    transport.Timer
-	deadline int64               // when the current phase times out, by clock.Now
+	deadline int64               // when the current phase times out, by clock.Now; or noDeadline
 	done     func(reason string) // the callback of Commit; called when the phase committing ends
 	problem  string              // why the commit fails; empty if nothing has failed for good
 	deferred bool                // EndBatch will be called
@@ -150,28 +152,35 @@ func (h *holding) send(link links.Info, m *message) {
 // retire holds an outcome that the client has given, until the commit. It keeps a copy of outcome.
 func (h *holding) retire(s *links.Sender, c links.HeldCopy, outcome messaging.DeliveryState) {
 	if _, has := h.jobs[s]; !has {
-		h.noteJob(s, c.JobTimeout())
+		h.noteJob(s, c.UnsettledTimeout())
 	}
 	h.outcomes = append(h.outcomes, heldOutcome{c, outcome.Clone()})
 	h.grow(outcomeCost + int64(len(outcome.Raw)))
 }
 
-// A heldJob records when a transaction first held a job (a work-queue message) from an outgoing link.
+// A heldJob records when a transaction first held a message from an outgoing link.
 type heldJob struct {
 	since   int64
-	timeout time.Duration // the unsettled timeout of the job's queue
+	timeout time.Duration // the unsettled timeout of the message's address; 0 for none
 }
 
+// noDeadline is the deadline of a transaction that may stay open for as long as its client is connected.
+const noDeadline = math.MaxInt64
+
+// noteJob records the first message from s, and gives the client time to process it. The transaction has no deadline while none
+// of its received messages has an unsettled timeout. Otherwise the longest timeout applies, and at least the listener's.
 func (h *holding) noteJob(s *links.Sender, timeout time.Duration) {
-	if timeout == 0 {
-		return
-	}
 	if h.jobs == nil {
 		h.jobs = make(map[*links.Sender]heldJob)
 	}
 	h.jobs[s] = heldJob{h.conn.Now, timeout}
-	if timeout > h.timeout {
-		h.timeout, h.deadline = timeout, h.conn.Now+int64(timeout)
+	h.timed = h.timed || timeout > 0
+	switch {
+	case !h.timed:
+		h.deadline = noDeadline
+	case timeout > h.timeout, h.deadline == noDeadline:
+		h.timeout = max(h.timeout, timeout)
+		h.deadline = h.conn.Now + int64(h.timeout)
 	}
 }
 
@@ -355,7 +364,7 @@ func (h *holding) tick() {
 		h.wake()
 	case left > 0:
 		h.timer.Set(h.conn, min(left, timeout), h.tick) // Prepare may bring the deadline forward
-	case h.phase == collecting && h.timeout > timeout:
+	case h.phase == collecting && h.timed:
 		h.fail(fmt.Sprintf("it was not committed within %v of its first job; commit sooner, or raise unsettledTimeoutSeconds of the address", h.timeout))
 	case h.phase == collecting:
 		h.fail(fmt.Sprintf("it was not committed within %v of its first message; commit sooner, or raise transactionTimeoutSeconds of the listener", timeout))

@@ -118,7 +118,7 @@ func TestReceiveTakesOneJobAtATime(t *testing.T) {
 			rig.Must(t, out.WaitSettled(41))
 			url := page(m.Router(at.console)) + "console/#/addresses/jobs"
 			b := browser.Open(t, url)
-			for range 12 { // a job is given up after ten crashes, or five releases
+			for range 12 { // a job is given up after ten crashes
 				b.Click("Receive here")
 				waitHeld(t, b, "text 1.")
 				b.Click("Put it back")

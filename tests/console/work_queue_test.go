@@ -84,7 +84,7 @@ func checkFit(t *testing.T, b *browser.Page, name string) {
 
 func TestWorkQueue(t *testing.T) {
 	b := browser.Open(t, page(failingQueue(t).Router("A"))+"#/addresses")
-	b.WaitFor("jobs/images\tFailing\twork queue\nretries for 5 minutes, dead letters to failed", "single active, accepted when queued, retries for about 4 seconds",
+	b.WaitFor("jobs/images\tFailing\twork queue\nretries for 5 minutes, dead letters to failed", "single active, accepted when queued, retries for 5 minutes",
 		"at least", "8\n8 paused\n\t–\t")
 	checkFit(t, b, "addresses")
 	b.Click("jobs/images")

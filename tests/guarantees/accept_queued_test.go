@@ -16,7 +16,7 @@ import (
 
 func TestAcceptQueued(t *testing.T) {
 	q := config.Address{AcceptWhen: "queued"}
-	withLetters := config.Address{AcceptWhen: "queued", DeadLetterAddress: dead}
+	withLetters := config.Address{AcceptWhen: "queued", Retry: briefRetry, DeadLetterAddress: dead}
 	runQueueScenarios(t, map[string]queueScenario{
 		"NoWorker":    {jobsAreAcceptedWithoutAWorker, q},
 		"Ordered":     {jobsAreAcceptedWithoutAWorker, config.Address{AcceptWhen: "queued", SingleActive: true}},
@@ -30,7 +30,7 @@ func TestAcceptQueued(t *testing.T) {
 		"Streamed":    {jobWaitsForItsWorker(1<<20, traits{}), q},
 		"ShortMemory": {shortMemoryDelaysAcceptance, q},
 		"Rejected":    {acceptedJobEndsVisibly(badInput, "was rejected"), q},
-		"Failed":      {acceptedJobEndsVisibly(deliveryFailed, "used up its attempts"), q},
+		"Failed":      {acceptedJobEndsVisibly(deliveryFailed, "used up its attempts"), config.Address{AcceptWhen: "queued", Retry: briefRetry}},
 		"DeadLetter":  {jobsBecomeDeadLetters(deliveryFailed, 100, "q failed 5"), withLetters},
 		"Stopping":    {stoppingRouterAcceptsNoJob, q},
 	})

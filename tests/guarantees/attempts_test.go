@@ -11,6 +11,7 @@ import (
 // atWorkQueue runs a scenario at one router, whose jobs have a timeout.
 func atWorkQueue(t *testing.T, scenario func(*fixture)) {
 	p := path{routers: []string{"A"}, configure: func(o *bubble.Options) {
+		retryBriefly(o)
 		for i := range o.Addresses {
 			o.Addresses[i].UnsettledTimeout = jobTimeout
 		}

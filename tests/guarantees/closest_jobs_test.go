@@ -34,7 +34,7 @@ func TestClosestWorkQueue(t *testing.T) {
 		{[]string{"A", "B", "C", "D"}, 1}, {[]string{"E", "A", "B", "C"}, 1},
 	} {
 		p := path{routers: mesh.routers, configure: func(o *bubble.Options) {
-			o.Addresses = []config.Address{{Prefix: "q", WorkQueue: true, Distribution: config.Closest}}
+			o.Addresses = []config.Address{{Prefix: "q", WorkQueue: true, Retry: briefRetry, Distribution: config.Closest}}
 		}}
 		for _, name := range slices.Sorted(maps.Keys(scenarios)) {
 			t.Run(fmt.Sprint(name, "/", mesh.routers[0], "-", mesh.routers[mesh.near]), func(t *testing.T) {

@@ -26,7 +26,7 @@ func TestRetries_WorkersAtManyRouters(t *testing.T) {
 		n               int
 	}{{"A", "W", 6}, {"E", "W", 6}, {"A", "E", 6}, {"E", "E", 6}, {"E", "W", 20}, {"A", "E", 20}} {
 		p := path{routers: []string{mesh.sender, "Hub"}, star: true, configure: func(o *bubble.Options) {
-			o.Addresses = []config.Address{{Prefix: "q", WorkQueue: true}}
+			o.Addresses = []config.Address{{Prefix: "q", WorkQueue: true, Retry: briefRetry}}
 		}}
 		for i := range mesh.n {
 			p.routers = append(p.routers, fmt.Sprint(mesh.workers, i))

@@ -18,6 +18,18 @@ import (
 
 const retryPeriod = time.Minute
 
+// briefRetry is the shortest retry period. With it, the number of attempts decides when a job is given up.
+const briefRetry = time.Second
+
+// retryBriefly gives all work queues the period briefRetry.
+func retryBriefly(o *bubble.Options) {
+	for i, a := range o.Addresses {
+		if a.WorkQueue || a.SingleActive {
+			o.Addresses[i].Retry = briefRetry
+		}
+	}
+}
+
 var deliveryFailed = messaging.Modified(true, false, nil)
 
 // A queueScenario runs at the address "q", with these settings.
@@ -55,10 +67,17 @@ func runQueueScenarios(t *testing.T, scenarios map[string]queueScenario) {
 }
 
 func TestRetries(t *testing.T) {
+	brief := config.Address{Retry: briefRetry}
 	patient := config.Address{Retry: retryPeriod}
 	ordered := config.Address{Retry: retryPeriod, SingleActive: true}
 	runQueueScenarios(t, map[string]queueScenario{
 		"Outage":          {jobsOutlastAnOutage, patient},
+		"Default":         {failingJobEndsUnlessLost, config.Address{}},
+		"OrderedDefault":  {failingJobEndsUnlessLost, config.Address{SingleActive: true}},
+		"DefaultQueued":   {acceptedJobOutlastsALongOutage, config.Address{AcceptWhen: "queued"}},
+		"DefaultSetAside": {failingJobIsSetAsideAfterFiveMinutes, config.Address{DeadLetterAddress: dead}},
+		"DefaultBounded":  {failingJobsHoldTheirSenderBack, config.Address{WaitingHighCount: 40, WaitingLowCount: 20}},
+		"DefaultPoison":   {goodJobsPassSlowPoison, config.Address{}},
 		"OrderedOutage":   {orderOutlastsAnOutage, ordered},
 		"Period":          {poisonJobIsTriedForThePeriod(100), patient},
 		"OrderedPeriod":   {poisonJobIsTriedForThePeriod(100), ordered},
@@ -67,26 +86,26 @@ func TestRetries(t *testing.T) {
 		"SlowPoison":      {goodJobsPassSlowPoison, patient},
 		"NewWorker":       {newWorkerEndsThePause, patient},
 		"Bounded":         {failingJobsHoldTheirSenderBack, config.Address{Retry: retryPeriod, WaitingHighCount: 40, WaitingLowCount: 20}},
-		"BusyWorker":      {busyWorkerIsNotCharged, config.Address{}},
-		"Passing":         {refusedJobsPassEachOther, config.Address{}},
-		"LongRound":       {roundLastsWhileWorkersTakeTurns(deliveryFailed), config.Address{}},
-		"LongReleases":    {roundLastsWhileWorkersTakeTurns(messaging.Released), config.Address{}},
-		"LongJobs":        {poisonJobsEndAmongLongJobs(1, deliveryFailed), config.Address{}},
-		"LongJobsRelease": {poisonJobsEndAmongLongJobs(1, messaging.Released), config.Address{}},
+		"BusyWorker":      {busyWorkerIsNotCharged, brief},
+		"Passing":         {refusedJobsPassEachOther, brief},
+		"LongRound":       {roundLastsWhileWorkersTakeTurns(deliveryFailed), brief},
+		"LongReleases":    {roundLastsWhileWorkersTakeTurns(messaging.Released), brief},
+		"LongJobs":        {poisonJobsEndAmongLongJobs(1, deliveryFailed), brief},
+		"LongJobsRelease": {poisonJobsEndAmongLongJobs(1, messaging.Released), brief},
 		"LongJobsPeriod":  {poisonJobsEndAmongLongJobs(3, deliveryFailed), patient},
-		"BusyAmongBusy":   {busyWorkerIsNotChargedAmongOthers, config.Address{}},
-		"Prefetch":        {releasedPrefetchIsNotCharged, config.Address{}},
-		"HungPrefetch":    {prefetchOfAHungWorkerIsNotCharged, config.Address{UnsettledTimeout: time.Second}},
-		"Pollers":         {jobThatAllPollersReleaseEnds, config.Address{}},
-		"Batches":         {releasedBatchesEnd(6, 45, false), config.Address{}},
-		"BatchOverlap":    {releasedBatchesEnd(6, 4*45, true), config.Address{}},
+		"BusyAmongBusy":   {busyWorkerIsNotChargedAmongOthers, brief},
+		"Prefetch":        {releasedPrefetchIsNotCharged, brief},
+		"HungPrefetch":    {prefetchOfAHungWorkerIsNotCharged, config.Address{Retry: briefRetry, UnsettledTimeout: time.Second}},
+		"Pollers":         {jobThatAllPollersReleaseEnds, brief},
+		"Batches":         {releasedBatchesEnd(6, 45, false), brief},
+		"BatchOverlap":    {releasedBatchesEnd(6, 4*45, true), brief},
 		"BatchPeriod":     {releasedBatchesEnd(3, 55, false), config.Address{Retry: 40 * time.Second}},
-		"BatchOutage":     {batchesOutlastAShortOutage, config.Address{}},
-		"OrderedPolls":    {jobThatFailsEachPollEnds, config.Address{SingleActive: true}},
-		"Vacancy":         {vacancyIsNoWorker, config.Address{}},
-		"Closest":         {jobLeavesTheNearestWorker, config.Address{Distribution: config.Closest}},
+		"BatchOutage":     {batchesOutlastAShortOutage, brief},
+		"OrderedPolls":    {jobThatFailsEachPollEnds, config.Address{Retry: briefRetry, SingleActive: true}},
+		"Vacancy":         {vacancyIsNoWorker, brief},
+		"Closest":         {jobLeavesTheNearestWorker, config.Address{Retry: briefRetry, Distribution: config.Closest}},
 		"OwnRejection":    {workersRejectionRaisesNothing, config.Address{}},
-		"RoutersVerdict":  {jobsThatTheRouterEndsAreNamed, config.Address{}},
+		"RoutersVerdict":  {jobsThatTheRouterEndsAreNamed, brief},
 	})
 }
 
@@ -101,6 +120,51 @@ func (f *fixture) failingWorker(at site, prefetch int, outcome messaging.Deliver
 	}
 	f.sleep(propagation)
 	return w
+}
+
+// wantDoneAfterOutage checks that the only job is done once the worker stops failing, ten minutes from now.
+func (f *fixture) wantDoneAfterOutage(w *worker) {
+	f.Helper()
+	f.sleep(10 * time.Minute)
+	done := 0
+	w.decide = func() messaging.DeliveryState {
+		done++
+		return messaging.Accepted
+	}
+	f.sleep(15 * time.Second)
+	if done != 1 {
+		f.Errorf("the job was done %d times after the outage", done)
+	}
+	f.wantDropped(0)
+}
+
+// By default, a job is rejected after five minutes, unless its sender would not hear of that.
+func failingJobEndsUnlessLost(f *fixture) {
+	w := f.failingWorker(f.far, 1, deliveryFailed, everyJob)
+	job := f.send(f.newSender(), 1, 100, traits{})
+	if f.presettled {
+		f.wantDoneAfterOutage(w)
+		return
+	}
+	f.sleep(295 * time.Second)
+	f.wantGivenUp(0, "")
+	f.sleep(20 * time.Second)
+	f.wantRejected(job, "used up its attempts")
+}
+
+func acceptedJobOutlastsALongOutage(f *fixture) {
+	w := f.failingWorker(f.far, 1, deliveryFailed, everyJob)
+	f.send(f.newSender(), 1, 100, traits{})
+	f.wantDoneAfterOutage(w)
+}
+
+func failingJobIsSetAsideAfterFiveMinutes(f *fixture) {
+	reader := f.worker(f.far, dead, 1, 0)
+	f.failingWorker(f.far, 1, deliveryFailed, everyJob)
+	f.send(f.newSender(), 1, 100, traits{})
+	f.sleep(295 * time.Second)
+	f.wantGivenUp(0, "")
+	f.awaitReceived(20*time.Second, 1, reader)
 }
 
 func everyJob(*message) bool { return true }

@@ -298,7 +298,7 @@ func TestInherit_FailureIsCounted(t *testing.T) {
 	executeWithoutLedger(t, rollingLine("E-A"), func(r *run) {
 		r.stopWithJobsElsewhere(serial, workerTroubles["hangs"], func() { r.sendAndLeave(serial, serial, 3) })
 		failing := r.worker(r.far, serial, 1, 0)
-		failing.decide = func() messaging.DeliveryState { return deliveryFailed }
+		failing.decide = func() messaging.DeliveryState { return badInput }
 		r.sleep(time.Minute)
 		(&fixture{run: r}).wantBalance(serial, 6, 3)
 	})

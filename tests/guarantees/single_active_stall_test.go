@@ -125,7 +125,7 @@ func TestSingleActive_JobThatStallsEveryReceiverEnds(t *testing.T) {
 		r.hungWorker(r.near, 1000)
 		r.readySender(r.near, serial).send(1)
 		r.sleep(time.Second)
-		r.await(3*time.Minute, "the rejection", func() bool { return r.messages[0].outcome == messaging.StateRejected })
+		r.await(8*time.Minute, "the rejection", func() bool { return r.messages[0].outcome == messaging.StateRejected })
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -37,6 +38,9 @@ func TestWorkQueue(t *testing.T) {
 	for _, scenario := range scenarios {
 		for _, p := range append(slices.Clone(placements), paths[1], paths[4]) {
 			p.configure = func(o *bubble.Options) {
+				if strings.HasPrefix(scenario.name, "Refused") { // these count the attempts
+					retryBriefly(o)
+				}
 				for i := range o.Addresses {
 					o.Addresses[i].UnsettledTimeout = jobTimeout
 				}

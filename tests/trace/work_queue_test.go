@@ -41,8 +41,8 @@ func TestWorkQueueSettings(t *testing.T) {
 			jobs.contains(t, `"work queue, retries for 5m0s, worker timeout 1m0s"`, `"name":"failed","detail":"dead letters","status":"skipped"`)
 			ledger := c.trace(to("ledger"))
 			ledger.want(t, "waits", "the message stays in the work queue", true)
-			ledger.contains(t, `"work queue, closest, single active worker, accepted when queued, retries jobs for about 4s and dead letters without a limit"`)
-			c.trace(to("quick")).contains(t, `"work queue, retries for about 4s"`)
+			ledger.contains(t, `"work queue, closest, single active worker, accepted when queued, retries for 5m0s or without a limit if nobody would resend the job"`)
+			c.trace(to("quick")).contains(t, `"work queue, retries for 5m0s"`)
 			c.trace(to("other")).contains(t, `"detail":"balanced"`)
 		}
 	})

@@ -38,7 +38,7 @@ func TestAddressSectionsInOneLine(t *testing.T) {
 			"jobs up to 32Mi arrive whole if memory allows (others may get only one attempt)"},
 		{"whole", config.Address{WholeBytes: 1 << 20}, "balanced, messages up to 1Mi arrive whole if memory allows"},
 		{"single", config.Address{SingleActive: true}, "balanced, a work queue with a single active receiver, " +
-			"a failing job is tried for about 4s (no retrySeconds) and then is rejected (no deadLetterAddress)" + streamed},
+			"a failing job is tried for 5m0s and then is rejected (no deadLetterAddress) or kept for more attempts if nobody would resend it" + streamed},
 		{"early", config.Address{WorkQueue: true, Retry: time.Second, AcceptWhen: "queued"}, queue +
 			"a failing job is tried for 1s and then is dropped (no deadLetterAddress), a job that is not durable is accepted when it is in memory" + streamed},
 	} {

@@ -6,7 +6,6 @@ address:
   - prefix: thumbnails
     workQueue: true               # jobs wait for an absent worker
     unsettledTimeoutSeconds: 600  # a job may take ten minutes
-    retrySeconds: 300             # one that fails is tried for five minutes
-    deadLetterAddress: failed     # and then goes here, like one that a worker rejects
+    deadLetterAddress: failed     # gets one that fails for five minutes, or that a worker rejects
     wholeBytes: 32Mi              # a broken upload does not reach a worker
   - {prefix: failed, workQueue: true, wholeBytes: 32Mi}

@@ -279,9 +279,9 @@ func workQueueDetail(w *traffic.WorkQueue, d forward.Distribution) string {
 	case w.Retry > 0:
 		text += ", retries for " + w.Retry.String()
 	case w.DeadLetter != "":
-		text += ", retries for about 4s"
+		text += ", retries for " + traffic.DefaultRetry.String()
 	default:
-		text += ", retries jobs for about 4s and dead letters without a limit"
+		text += ", retries for " + traffic.DefaultRetry.String() + " or without a limit if nobody would resend the job"
 	}
 	if w.UnsettledTimeout > 0 {
 		text += ", worker timeout " + w.UnsettledTimeout.String()

@@ -112,9 +112,9 @@ function waiting(a) {
 const period = (seconds) => (seconds % 3600 === 0 && seconds < 172800) || (seconds % 60 === 0 && seconds < 3600) ? duration(seconds) : many(seconds, "second");
 
 /** @param {import("../types.js").Entity} queue the attribute workQueueSettings */
-const retryPeriod = (queue) => (queue.retrySeconds ? period(queue.retrySeconds) : "about 4 seconds");
+const retryPeriod = (queue) => period(queue.retrySeconds || 300);
 
-/** @param {import("../types.js").Entity} queue Without either setting, a queue retries dead letters for ever. */
+/** @param {import("../types.js").Entity} queue Without either setting, a queue never stops retrying a job that nobody would resend. */
 const limitsRetries = (queue) => Boolean(queue.retrySeconds || queue.deadLetterAddress);
 
 /** @param {import("../types.js").Entity} queue */
@@ -129,7 +129,7 @@ function workQueueCard({ workQueue: queue, distribution }) {
   return facts("Work queue", {
     "Jobs go to": queue.singleActive ? "a single active worker" : `the ${distribution === "closest" ? "nearest" : "least busy"} worker`,
     "A job is accepted": queue.acceptWhen === "queued" ? "when it is queued, unless it is durable" : "when it is done",
-    "Retries": `for ${retryPeriod(queue)}${limitsRetries(queue) ? "" : ", but dead letters without a limit"}`,
+    "Retries": `for ${retryPeriod(queue)}${limitsRetries(queue) ? "" : ", or without a limit if nobody would resend the job"}`,
     "Worker timeout": queue.unsettledTimeoutSeconds ? period(queue.unsettledTimeoutSeconds) : "none",
     "Dead-letter address": queue.deadLetterAddress ? linkTo("addresses", queue.deadLetterAddress) : "none",
   });

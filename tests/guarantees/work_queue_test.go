@@ -203,6 +203,12 @@ func largeJobIsRetried(f *fixture) {
 	f.wantOutcomes(job, messaging.StateAccepted)
 }
 
+// The router in the middle returns these jobs as failed. They must not alternate with later jobs, as retried ones do.
+func TestWorkQueue_OrderOutlastsTheWorkersRouter(t *testing.T) {
+	f := fixture{addressKind: kindsNamed("work-queue")[0], bottleneck: slowSettlement}
+	f.execute(t, cell{path: path{routers: []string{"A", "B", "C"}}, size: small, presettled: true}, jobsOutlastWorkersRouter)
+}
+
 func jobsOutlastWorkersRouter(f *fixture) {
 	if f.near.router == f.far.router {
 		f.Skip("the worker has no router of its own")

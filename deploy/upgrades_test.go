@@ -30,7 +30,7 @@ func TestUpgradeRemediesLoad(t *testing.T) {
 		{"enableVhostPolicy", "vhost: {hostname: v}\npolicy: {%s}"},
 		{"timestampFormat managementFileAccess shutdownTimeoutSeconds", "router: {mode: interior, id: A, %s}"},
 		{"helloMaxAgeSeconds", "router: {mode: edge, id: E, %s}"},
-		{"initialCredit localTransactions idleTimeoutSeconds", "listener: {host: localhost, %s}"},
+		{"initialCredit localTransactions idleTimeoutSeconds maxFrameSize", "listener: {host: localhost, %s}"},
 		{"authenticatePeer requireSsl allowInsecure", "sslProfile: {name: tls, certFile: c}\nlistener: {sslProfile: tls, saslUsersFile: users, %s}"},
 		{"websockets", "listener: {http: yes, %s}"},
 		{"role", "router: {mode: interior, id: A}\nlistener: {host: localhost, %s}"},

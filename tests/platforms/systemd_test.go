@@ -235,7 +235,7 @@ func testUpgrade(t *testing.T) {
 		ls /var/lib/private/sluice/ca.key`)
 }
 
-// Only a new installation gets the longer idle timeout, and only in the packaged file.
+// Neither an upgrade nor an installation changes a configuration that is already there.
 func testExistingConfiguration(t *testing.T) {
 	guest(t, `dpkg -i old.deb
 		cp $conf before.conf
@@ -265,7 +265,7 @@ func testRPM(t *testing.T) {
 
 		# The system's presets enable a new service, but do not start it.
 		rpm --nodeps -i new.rpm
-		grep -x '    idleTimeoutSeconds: 60' $conf
+		fails grep -E 'idleTimeoutSeconds|maxFrameSize' $conf
 		systemctl is-enabled sluice
 		fails systemctl is-active sluice
 		rpm -e sluice

@@ -126,8 +126,10 @@ func TestMixedHasTheDefaultLimits(t *testing.T) {
 		m.startTuning()
 		m.startNetwork()
 		c, want := m.configs[m.live[0].ID], config.DefaultAddress()
-		if got := c.Listeners[0].Limits; got != defaultLimits {
-			t.Errorf("the limits are %+v, want %+v", got, defaultLimits)
+		limits := defaultLimits
+		limits.IdleTimeout = config.RouterIdleTimeout // routers and clients share these limits
+		if got := c.Listeners[0].Limits; got != limits {
+			t.Errorf("the limits are %+v, want %+v", got, limits)
 		}
 		for _, a := range c.Addresses {
 			if a.WaitingHighBytes != want.WaitingHighBytes || a.WaitingLowBytes != want.WaitingLowBytes ||

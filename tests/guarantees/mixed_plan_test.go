@@ -219,7 +219,7 @@ func (p *plan) options(id string) bubble.Options {
 		o.Limits.MaxFrameSize = 64 << 10
 	}
 	if p.heartbeats {
-		o.Limits.IdleTimeout = defaultLimits.IdleTimeout
+		o.Limits.IdleTimeout = config.RouterIdleTimeout // routers and clients share these limits
 	}
 	if p.memoryLimit {
 		o.MemoryLimit = smallMemory

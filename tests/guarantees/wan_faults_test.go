@@ -40,7 +40,7 @@ func (top topology) execute(t *testing.T, c cell, bandwidth int64, helloMaxAge t
 	synctest.Test(t, func(t *testing.T) {
 		c.rtt = 100 * time.Millisecond
 		o := c.path.options()
-		o.Limits.IdleTimeout = defaultLimits.IdleTimeout
+		o.Limits.IdleTimeout = config.RouterIdleTimeout
 		o.Configure = func(c *config.Config) {
 			c.Router.HelloMaxAge = helloMaxAge
 			for i := range c.Listeners {
@@ -243,7 +243,7 @@ func TestDeadConnectionCountsLosses(t *testing.T) {
 			eachFlow(t, c.tops, func(r faultRun, s *sender, w *worker) {
 				c.stall(r.link, time.Hour)
 				r.steady(s, w, 5*time.Second)
-				r.sleep(defaultLimits.IdleTimeout)
+				r.sleep(config.RouterIdleTimeout)
 				// A message whose outcome was lost counts too.
 				if n := r.tally(); n.lost == 0 || n.dropped < n.lost || n.dropped > len(r.messages) {
 					r.Errorf("%d lost, %d counted: %s", n.lost, n.dropped, r.status())

@@ -58,7 +58,7 @@ func TestReloadClosesWhatItWouldRefuse(t *testing.T) {
 		edits                []string
 		why                  string // empty if the connection stays
 	}{
-		{name: "another setting", roles: allRoles, after: "idleTimeoutSeconds: 60"},
+		{name: "another setting", roles: allRoles, after: "idleTimeoutSeconds: 90"},
 		{name: "login", roles: allRoles, after: loginRequired, why: "now requires a login"},
 		{name: "login without SASL", login: login{noSASL: true}, after: loginRequired, why: "now requires a login"},
 		{name: "login that the peer has", login: alice, roles: allRoles, after: loginRequired},
@@ -82,7 +82,7 @@ func TestReloadClosesWhatItWouldRefuse(t *testing.T) {
 		{name: "HTTP", edits: []string{"http: false", "http: true"}, why: "AMQP without WebSocket"},
 		{name: "tenant", after: "multiTenant: yes, policyVhost: acme", why: "another vhost or tenant"},
 		{name: "balancer removed", transport: transport{proxy: true}, login: login{from: "192.0.2.7", user: "alice"}, edits: []string{"proxyProtocolFrom: 127.0.0.1, ", ""}, why: "at this address"},
-		{name: "WebSocket, another setting", transport: transport{ws: true}, after: "idleTimeoutSeconds: 60"},
+		{name: "WebSocket, another setting", transport: transport{ws: true}, after: "idleTimeoutSeconds: 90"},
 		{name: "WebSocket, login", transport: transport{ws: true}, after: loginRequired, why: "now requires a login"},
 		{name: "WebSocket, login that the peer has", transport: transport{ws: true}, login: alice, after: loginRequired},
 		{name: "WebSocket, TLS", transport: transport{ws: true}, after: "requireSsl: yes", why: "now requires TLS"},
@@ -132,7 +132,7 @@ func TestReloadDuringHandshake(t *testing.T) {
 		want          string
 	}{
 		{after: loginRequired, want: "now requires a login"},
-		{after: "idleTimeoutSeconds: 60", want: begin},
+		{after: "idleTimeoutSeconds: 90", want: begin},
 		{login{cert: &credentials.good}, certificates, certificates, []string{"DIR/crl", "DIR/newer"}, "has been revoked"},
 	} {
 		r := &rig{T: t, credentials: credentials, role: "normal", transport: transport{tls: true}, settings: settings{listener: c.before}}

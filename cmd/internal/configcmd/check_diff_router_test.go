@@ -188,6 +188,49 @@ func TestDiffOfAnOmittedDistribution(t *testing.T) {
 	}
 }
 
+// The router reports the defaults that it has chosen for a listener, which are no change.
+func TestDiffOfClientDefaults(t *testing.T) {
+	home.New(t)
+	t.Chdir(t.TempDir())
+	const listener = "listener: {name: in, host: 127.0.0.1, port: 0, saslMechanisms: ANONYMOUS, %s}"
+	for _, c := range []struct{ running, file, want string }{
+		{"", "", "^nothing would change"},
+		{"", "idleTimeoutSeconds: 60", "^nothing would change"},
+		{"idleTimeoutSeconds: 16", "", "changes idleTimeoutSeconds;"},
+	} {
+		url := startRouter(t, fmt.Sprintf(listener, c.running))
+		must(t, os.WriteFile("new.yaml", fmt.Appendf(nil, listener, c.file), 0o600))
+		if got := runCommand(t, "check --diff "+url+" --timeout 1m --connect-timeout 1m new.yaml"); !regexp.MustCompile(c.want).MatchString(got) {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+// Qpid Dispatch and sluice 0.8 have other defaults for clients, which a reload does not change.
+func TestDiffOfFormerClientDefaults(t *testing.T) {
+	for _, c := range []struct {
+		attribute string
+		running   int32
+		file      string
+		changes   int
+	}{
+		{"idleTimeoutSeconds", 16, "", 0},
+		{"idleTimeoutSeconds", 16, "idleTimeoutSeconds: 60", 1},
+		{"idleTimeoutSeconds", 30, "", 1},
+	} {
+		agents := dispatchRouter(t, map[string]*agenttest.Table{
+			"router":   {Attributes: []string{"identity", "id"}, Rows: [][]any{{"1", "R"}}},
+			"listener": {Attributes: []string{"identity", "host", c.attribute}, Rows: [][]any{{"2", "127.0.0.1", c.running}}},
+		})
+		file, _ := load(t, "router: {id: R}\nlistener: {host: 127.0.0.1, "+c.file+"}")
+		running, _, _, err := runningConfig(t.Context(), agents, file)
+		must(t, err)
+		if changes := config.Changes(running, file); len(changes) != c.changes {
+			t.Errorf("%+v: changes %v", c, changes)
+		}
+	}
+}
+
 func TestDiffAgainstAConfigurationOfANewerRouter(t *testing.T) {
 	agents := dispatchRouter(t, map[string]*agenttest.Table{"router": {Attributes: []string{"identity", "mode"}, Rows: [][]any{{"1", "orbital"}}}})
 	file, _ := load(t, "router: {id: R}")

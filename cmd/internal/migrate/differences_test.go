@@ -70,6 +70,7 @@ func TestDifferences(t *testing.T) {
 		{"failover: URL", "%", route, "router: {}"},
 		{"maxSessions: 32768", "listener: {%}", "", "maxSessions: 32768"},
 		{"raise sessionBytes", "listener: {%}", "", "sessionBytes: 32Mi"},
+		{"idleTimeoutSeconds: 16", "listener: {%}", "", "idleTimeoutSeconds: 16"},
 		{"maxLinks", "listener: {%}", "", "maxLinks: 100000"},
 		{"initialHandshakeTimeoutSeconds", "listener: {%}", "", "initialHandshakeTimeoutSeconds: 60"},
 		{"x-opt-qd.trace", "listener: {%}", "stripAnnotations: no", ""},

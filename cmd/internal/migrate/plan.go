@@ -87,7 +87,7 @@ func newPlan(paths []string, dir string, fromSluice bool) (*Plan, error) {
 		return p, nil
 	}
 	if fromSluice {
-		p.Notice, p.Blockers = p.report(accessChanges), p.report(metricsChanges)
+		p.Notice, p.Blockers = p.report(slices.Concat(defaultChanges, accessChanges)), p.report(metricsChanges)
 	} else {
 		p.explain()
 	}

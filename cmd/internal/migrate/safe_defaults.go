@@ -28,6 +28,14 @@ var (
 	}
 )
 
+// defaultChanges are the safer defaults that differ from both Qpid Dispatch and sluice 0.8. The report gives the line that
+// undoes each, but the new file does not get it.
+var defaultChanges = []difference{
+	{listeners(func(l *config.Listener) bool { return carriesClients(l) && l.IdleTimeoutOmitted }),
+		"A silent client is disconnected after 60 s, or 150 s with http, instead of 16 s. Busy workers stay connected, but a vanished client is noticed later.",
+		"For the old default, set idleTimeoutSeconds: 16 in the listener."},
+}
+
 // guardedMetrics finds the listeners at which the policy refuses /metrics to a scraper on another machine that has no login.
 func guardedMetrics(c *config.Config) []config.Position {
 	rules, err := policy.NewRules(c.Policy, c.Vhosts)

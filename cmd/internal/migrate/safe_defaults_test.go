@@ -124,9 +124,21 @@ func TestUpgradeReport(t *testing.T) {
 		"oauthProvider: {name: p, issuer: 'https://idp', audiences: a, groupsClaim: groups}\nlistener: {host: localhost, oauthProvider: p}\n" +
 			"policy: {enableVhostPolicy: yes}\nvhost: [" + with(tenant, "a") + ", " + with(tenant, "b") + "]": `error: a login that names the group "staff"`,
 	} {
-		p := upgrade(t, "old.yaml", text)
+		p := upgrade(t, "old.yaml", strings.ReplaceAll(text, "listener: {", "listener: {idleTimeoutSeconds: 16, "))
 		if got := strings.Join(append(p.Notice, p.Blockers...), "\n") + p.Mistakes.Error(); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s\ngot %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestUpgradeReportsTheIdleTimeout(t *testing.T) {
+	for attributes, want := range map[string]bool{
+		"": true, "http: yes": true,
+		"idleTimeoutSeconds: 16": false, "idleTimeoutSeconds: 60": false, "role: route-container": false, "http: yes, websockets: no": false,
+	} {
+		p := upgrade(t, "old.yaml", "listener: {host: localhost, "+attributes+"}")
+		if got := strings.Contains(strings.Join(p.Notice, "\n"), "set idleTimeoutSeconds: 16"); got != want || p.Config == nil {
+			t.Errorf("%q: the report has %q; %v", attributes, p.Notice, p.Mistakes)
 		}
 	}
 }

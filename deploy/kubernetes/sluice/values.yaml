@@ -26,7 +26,7 @@ router: {}
 # Attributes by listener. The chart has clients, routers, edge-routers, health, operators and console. Any other name adds a
 # listener, which inherits nothing and gets a port in the Service and the NetworkPolicy.
 # Helm refuses a listener that other pods could use without a login, unless it has allowInsecure: true.
-#   clients: {idleTimeoutSeconds: 60}
+#   clients: {maxMessageSize: 10Mi}
 #   web: {port: 8080, http: true, saslUsersFile: /etc/sluice/users/users}
 listeners: {}
 # More sections for the configuration of the routers, such as addresses, connectors to brokers, and rules.

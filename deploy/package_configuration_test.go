@@ -32,3 +32,14 @@ func TestInstallationEditsNoSetting(t *testing.T) {
 		}
 	}
 }
+
+// A router that was told to stop stays stopped, even if it has lost jobs.
+func TestLostJobsDoNotRestartTheUnit(t *testing.T) {
+	unit, err := os.ReadFile("sluice.service")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(unit), "\nRestartPreventExitStatus=4\n") {
+		t.Error("systemd would restart the router after exit status 4")
+	}
+}

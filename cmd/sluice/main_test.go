@@ -109,6 +109,7 @@ type fakeRouter struct {
 	end       chan error
 	reloads   chan *config.Config
 	readiness func() string
+	lostJobs  int
 }
 
 func (f *fakeRouter) Run(ctx context.Context) error {
@@ -126,6 +127,7 @@ func (f *fakeRouter) Reload(c *config.Config) (router.Reloaded, error) {
 func (f *fakeRouter) OnReloadRequest(func(bool) (router.Reloaded, config.Problems, error)) {}
 
 func (f *fakeRouter) ReloadFailed(error) {}
+func (f *fakeRouter) LostJobs() int      { return f.lostJobs }
 func (f *fakeRouter) LogsChanged()       {}
 func (f *fakeRouter) Readiness() string  { return f.readiness() }
 
@@ -158,7 +160,7 @@ func runFake(t *testing.T, args ...string) (f *fakeRouter, log *syncBuffer, stat
 func runFakeWith(t *testing.T, readiness func() string, args ...string) (f *fakeRouter, log *syncBuffer, status chan int) {
 	t.Helper()
 	needUnix(t, "signals")
-	f = &fakeRouter{make(chan struct{}), make(chan struct{}), make(chan error, 1), make(chan *config.Config, 1), readiness}
+	f = &fakeRouter{make(chan struct{}), make(chan struct{}), make(chan error, 1), make(chan *config.Config, 1), readiness, 0}
 	old := assemble
 	t.Cleanup(func() { assemble = old })
 	assemble = func(*config.Config, *logging.Logs, *measure.Crash) (runcmd.Process, error) { return f, nil }
@@ -183,6 +185,17 @@ func TestFirstSignalEndsInOrder(t *testing.T) {
 	<-f.stopping
 	f.end <- nil
 	if got := <-status; got != command.ExitOK {
+		t.Errorf("exit status %d", got)
+	}
+}
+
+func TestLostJobsSetTheExitStatus(t *testing.T) {
+	f, _, status := runFake(t)
+	kill(t, syscall.SIGTERM)
+	<-f.stopping
+	f.lostJobs = 1
+	f.end <- nil
+	if got := <-status; got != command.ExitMessages {
 		t.Errorf("exit status %d", got)
 	}
 }

@@ -116,12 +116,24 @@ func (s *service) Execute(_ []string, requests <-chan svc.ChangeRequest, states 
 				s.requests <- syscall.SIGTERM
 			}
 		case <-s.ended:
-			if s.exitStatus != command.ExitOK && s.events != nil {
-				_ = s.events.Error(eventID, fmt.Sprintf("sluice has failed with exit status %d; its preceding events give the reason", s.exitStatus))
-			}
-			return true, uint32(s.exitStatus)
+			return true, s.reportEnd()
 		}
 	}
+}
+
+// reportEnd logs an unsuccessful end, and returns the exit code for the service manager. A stop that has lost jobs gets the
+// code 0, because the service manager takes any other code for a failure, and would restart the service that was just stopped.
+func (s *service) reportEnd() (exitCode uint32) {
+	text := "sluice has failed with exit status %d; its preceding events give the reason"
+	if s.exitStatus == command.ExitMessages {
+		text = "sluice has stopped with exit status %d, because it has lost jobs; its preceding events name their queues"
+	} else {
+		exitCode = uint32(s.exitStatus)
+	}
+	if s.exitStatus != command.ExitOK && s.events != nil {
+		_ = s.events.Error(eventID, fmt.Sprintf(text, s.exitStatus))
+	}
+	return exitCode
 }
 
 // ReadsJournalPrefixes makes package logging mark each line with its level.

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/windows/svc"
 
+	"sluice/cmd/internal/command"
 	_ "sluice/tests/harness/home" // the tests must not see the user's contexts
 )
 
@@ -26,6 +27,16 @@ func TestServiceStopsOnceAtShutdown(t *testing.T) {
 		}
 		if n := len(s.requests); n != 1 || <-s.requests != os.Signal(syscall.SIGTERM) {
 			t.Errorf("%v: the router got %d signals, want one SIGTERM", commands, n)
+		}
+	}
+}
+
+// The service manager restarts a service that ends with an exit code, even if an administrator has stopped it.
+func TestLostJobsAreNoFailureOfTheService(t *testing.T) {
+	for status, want := range map[int]uint32{command.ExitMessages: 0, command.ExitFailed: 1, command.ExitUsage: 2} {
+		s := newService(func(io.Writer) int { return status })
+		if _, code := s.Execute(nil, nil, make(chan svc.Status, 1)); code != want {
+			t.Errorf("exit status %d gives the exit code %d, want %d", status, code, want)
 		}
 	}
 }

@@ -23,6 +23,8 @@ import (
 type Process interface {
 	// Run blocks until ctx is done and the router has shut down in order.
 	Run(ctx context.Context) error
+	// LostJobs returns how many jobs the shutdown has lost, once Run has returned.
+	LostJobs() int
 	// Reload applies a new configuration. Some settings need a restart.
 	Reload(*config.Config) (router.Reloaded, error)
 	// ReloadFailed reports that a new configuration could not be read.
@@ -48,6 +50,7 @@ func Run(assemble Assembler) *cli.Command {
 			"routers, /readyz first waits up to ten seconds for the mesh.\n\n" +
 			"SIGTERM and SIGINT shut down gracefully; a second signal exits immediately. SIGHUP and\n" +
 			"\"sluice reload\" reload the configuration. Changed certificates are picked up automatically.\n" +
+			"Exit status 4 if the shutdown has lost jobs of a work queue, or left them without an outcome.\n" +
 			"On Windows, the router can run as a service; see \"sluice guide windows\".\n\n" +
 			"Examples:\n" +
 			"   sluice run\n" +
@@ -140,6 +143,9 @@ func serve(c *cli.Context, assemble Assembler, cfg *config.Config, logs *logging
 	for {
 		select {
 		case err := <-done:
+			if err == nil && router.LostJobs() > 0 {
+				return command.Quietly(command.ExitMessages) // the router has logged them
+			}
 			return err
 		case s := <-signals:
 			switch {

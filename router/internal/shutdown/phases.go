@@ -57,7 +57,8 @@ func Error(condition amqp.Condition) *amqp.Error {
 }
 
 // Run ends all connections of the router. The caller has closed the listeners for clients.
-func Run(r Router) {
+// It returns the number of jobs that are lost or may be, each of which it has logged as an error.
+func Run(r Router) (lostJobs int) {
 	s := &shutdown{
 		Router:     r,
 		times:      newTimetable(time.Now(), r.Timeout, r.State.Network != nil),
@@ -72,7 +73,10 @@ func Run(r Router) {
 	s.drain()
 	s.withdraw()
 	s.handOver()
+	eachSender(s.State, (*links.Sender).StateTenants)
+	lostJobs = s.report()
 	s.disconnect()
+	return lostJobs
 }
 
 func (s *shutdown) drain() {
@@ -159,8 +163,6 @@ func (s *shutdown) handOver() {
 // disconnect ends all remaining connections. The connections on which the peer receives end first, unless their role is
 // inter-router, so that their unsettled messages get an outcome that can still be sent to the other peers.
 func (s *shutdown) disconnect() {
-	eachSender(s.State, (*links.Sender).StateTenants)
-	s.report()
 	for _, c := range s.State.All() {
 		if c.Role != config.RoleInterRouter && s.look(c).receives() {
 			s.part(c)

@@ -18,19 +18,22 @@ import (
 const maxLoggedAddresses = 10
 
 // report logs how many jobs were handed over, became dead letters or are lost. It then logs the total number of other
-// undelivered messages, and the addresses that have the most.
-func (s *shutdown) report() {
+// undelivered messages, and the addresses that have the most. It returns the number of jobs that are lost or have no outcome.
+func (s *shutdown) report() (lostJobs int) {
 	s.jobs.logSaved(s.Log)
-	unsettled := s.jobs.dropRest(s.Log)
+	lost, unsettled := s.jobs.dropRest(s.Log)
+	s.logUndelivered(unsettled)
+	return sum(lost) + sum(unsettled)
+}
+
+// logUndelivered logs the undelivered messages other than the given unsettled jobs.
+func (s *shutdown) logUndelivered(unsettled map[string]int) {
 	counts := s.State.Undelivered()
 	for name, n := range unsettled {
 		counts[name] -= n
 	}
 	maps.DeleteFunc(counts, func(_ string, n int) bool { return n <= 0 })
-	total := 0
-	for _, n := range counts {
-		total += n
-	}
+	total := sum(counts)
 	if total == 0 {
 		return
 	}
@@ -71,9 +74,9 @@ func (r *rescue) logSaved(log *zerolog.Logger) {
 }
 
 // dropRest drops the jobs that are still queued, and logs for each queue how many jobs are lost, and how many have no outcome
-// from their worker, which may yet process them. It returns the latter by the names of the queues.
-func (r *rescue) dropRest(log *zerolog.Logger) (unsettled map[string]int) {
-	lost := make(map[string]int)
+// from their worker, which may yet process them. It returns both by the names of the queues.
+func (r *rescue) dropRest(log *zerolog.Logger) (lost, unsettled map[string]int) {
+	lost = make(map[string]int)
 	unsettled = make(map[string]int)
 	drop := func(a *forward.Address) { lost[queueName(a)] += a.Control().DropJobs() }
 	r.state.Shared.Table.Active(drop)
@@ -89,7 +92,14 @@ func (r *rescue) dropRest(log *zerolog.Logger) (unsettled map[string]int) {
 		"jobs are lost at shutdown: no worker or reader of dead letters took them in time, and no sender will resend them")
 	logCounts(log.Error, "unsettled", unsettled,
 		"jobs have no outcome at shutdown: they are lost unless the receivers that have them finish them")
-	return unsettled
+	return lost, unsettled
+}
+
+func sum(counts map[string]int) (total int) {
+	for _, n := range counts {
+		total += n
+	}
+	return total
 }
 
 // CountUnsettledJobs calls add for the jobs that have left their queue, have no outcome, and would end with the router.

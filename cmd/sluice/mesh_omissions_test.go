@@ -83,7 +83,7 @@ func TestMeshApply_Omissions(t *testing.T) {
 		{"conf", "address {\nprefix: news\n}\n", off},
 		{"conf", "policy {\nmaxConnections: 5\n}\n", off},
 		{"json", `{"policy": {}}`, off},
-		{"yaml", without(policy), off},
+		{"yaml", without(policy), "enableVhostPolicy is not set"},
 		{"yaml", closed + "policy:", ""},
 		{"yaml", closed + "policy: {enableVhostPolicy: null}", "enableVhostPolicy"},
 		{"yaml", closed + `policy: {enableVhostPolicy: ""}`, "enableVhostPolicy"},

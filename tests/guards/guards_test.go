@@ -149,21 +149,25 @@ var guards = []struct {
 
 	// Management
 	{"readOnly", policed, always, settings{alice: manager, bob: manager + "allowManagementChanges: no"}, func(r *rig) { r.user().change() }},
-	{"sidecar", policed, always, settings{}, anonymousChange(login{from: sidecar})},
-	{"sidecarWithPolicy", policed, always, settings{alice: manager}, anonymousChange(login{from: sidecar})},
-	{"proxyLoopback", policed, overProxy, settings{}, anonymousChange(login{})},
-	{"proxyUnknown", policed, overProxy, settings{}, anonymousChange(login{proxyLine: new("PROXY UNKNOWN\r\n")})},
-	{"forwardedFor", policed, overHTTP, settings{}, anonymousChange(login{header: http.Header{"X-Forwarded-For": {"127.0.0.1"}}})},
-	{"behindProxy", policed, always, settings{listener: "behindProxy: yes"}, anonymousChange(login{})},
+	{"sidecar", policed, always, settings{}, remoteChange(login{from: sidecar})},
+	{"sidecarWithLogin", policed, always, settings{}, remoteChange(login{user: "alice", from: sidecar})},
+	{"sidecarWithPolicy", policed, always, settings{alice: manager}, func(r *rig) { r.connect(pick(r, login{user: "alice"}, login{from: sidecar})).change() }},
+	{"proxyLoopback", policed, overProxy, settings{}, remoteChange(login{})},
+	{"proxyUnknown", policed, overProxy, settings{}, remoteChange(login{proxyLine: new("PROXY UNKNOWN\r\n")})},
+	{"forwardedFor", policed, overHTTP, settings{}, remoteChange(login{header: http.Header{"X-Forwarded-For": {"127.0.0.1"}}})},
+	{"behindProxy", policed, always, settings{listener: "behindProxy: yes"}, func(r *rig) { r.connect(login{plain: r.legit}).change() }},
 	{"remoteFiles", policed, always, settings{}, func(r *rig) {
+		r.makeAliceOperator()
 		r.connect(pick(r, r.local(), login{user: "alice", from: sidecar})).nameFile("$management")
 	}},
 	{"relayedFiles", policed, always, settings{}, func(r *rig) {
+		r.makeAliceOperator()
 		properties, err := encoding.AppendAny(nil, encoding.Map{{Key: qd.PropConnection, Value: int32(1)}})
 		must(r.T, err)
 		r.connect(pick(r, r.local(), login{user: "alice", properties: properties})).nameFile("")
 	}},
 	{"localReplyTo", allRoles, always, settings{}, func(r *rig) {
+		r.makeAliceOperator()
 		local := r.connect(login{plain: true})
 		request, err := createRequest(local.replyTo(), "sslProfile", "caCertFile", r.dir+"/ca").Append(nil)
 		must(r.T, err)
@@ -222,8 +226,15 @@ func downlink(id string) *frames.Attach {
 	return withCapability(amqptest.Receiving("down", 0, id), qd.CapDownlink)
 }
 
-func anonymousChange(l login) func(*rig) {
-	return func(r *rig) { r.connect(pick(r, login{user: "alice"}, l)).change() }
+// remoteChange expects that a local client may change the router, and that the login l may not.
+func remoteChange(l login) func(*rig) {
+	return func(r *rig) { r.connect(pick(r, r.local(), l)).change() }
+}
+
+// makeAliceOperator lets alice change the router from any host.
+func (r *rig) makeAliceOperator() {
+	r.alice = "targets: '*, $management', allowDynamicSource: yes"
+	r.reload("alice, remoteHosts: 127.0.0.1", "alice, remoteHosts: '*'", "allowDynamicSource: yes", "allowDynamicSource: yes, allowAnonymousSender: yes")
 }
 
 // deliver sends to an address without receivers, so a permitted message is released.

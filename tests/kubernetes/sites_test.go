@@ -100,7 +100,13 @@ mesh:
 	}
 	refused := func(line, why string) {
 		t.Helper()
-		if out, err := paris.try(line); err == nil || !strings.Contains(out, why) {
+		var out string
+		var err error
+		harness.Eventually(harness.Patience, func() bool { // a site that has just started refuses a login as temporary
+			out, err = paris.try(line)
+			return !strings.Contains(out, "temporary system error")
+		})
+		if err == nil || !strings.Contains(out, why) {
 			t.Errorf("sluice %s is not refused with %q: %v\n%s", line, why, err, out)
 		}
 	}

@@ -35,6 +35,10 @@ type Config struct {
 	MaxSessionFrames uint32
 	// TuneWindows lets the budget of a session grow with the bandwidth-delay product.
 	TuneWindows bool
+	// AutoFrameSize says that the router has chosen MaxFrameSize. A client's windows then start with at least as many frames
+	// as with the default frame size. Frames of that size are always accepted, because a client sends its open, and often an
+	// attach, before it knows the limit.
+	AutoFrameSize bool
 
 	// Holder counts the memory that the peer causes; nil for nobody.
 	Holder *buffers.Holder

@@ -110,6 +110,9 @@ func (c *Conn) frameLimit() uint32 {
 	if c.state == stateSASL {
 		return max(maxEarlyFrame, c.cfg.MaxSASLFrame)
 	}
+	if c.cfg.AutoFrameSize {
+		return max(c.cfg.MaxFrameSize, defaultFrameBytes)
+	}
 	return c.cfg.MaxFrameSize
 }
 

@@ -20,7 +20,6 @@ listener:
   - name: services
     host: 127.0.0.1
     port: 5673
-    maxFrameSize: 65536
     linkCapacity: 1000
   - host: 127.0.0.1
     port: 8672

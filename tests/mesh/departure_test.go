@@ -121,7 +121,7 @@ func TestSenderLeavesAcrossHops(t *testing.T) {
 func TestManyStreamsAcrossHopsAreBounded(t *testing.T) {
 	rig.Parallel(t)
 	senders := sized(200, 40)
-	m := start(t, harness.Line(3))
+	m := start(t, smallFrames(harness.Line(3)))
 	const spare = "beside"
 	in := dial(t, m.Addr("C"), raw.Options{ReadBuffer: 32 << 10})
 	receiver(t, in.MustSession(), "slow", raw.ReceiverOptions{Credit: uint32(senders)})

@@ -13,6 +13,12 @@ import (
 	"sluice/tests/raw"
 )
 
+// smallFrames pins the frame size at which a client's first window is 4 MiB. Otherwise it would depend on the machine's memory.
+func smallFrames(p harness.Plan) harness.Plan {
+	p.Listener += "\n maxFrameSize: 16384"
+	return p
+}
+
 // A stopped receiver behind a trunk costs its own senders their credit. All else
 // on the trunk keeps its rate, memory is bounded on both routers, nobody is
 // disconnected, and when the receiver goes on everything arrives.
@@ -21,7 +27,7 @@ import (
 // with the first, so that other work of the machine harms both.
 func TestStoppedReceiver_BehindATrunk(t *testing.T) {
 	rig.Parallel(t)
-	with, without := start(t, harness.Pair()), start(t, harness.Pair())
+	with, without := start(t, smallFrames(harness.Pair())), start(t, smallFrames(harness.Pair()))
 	for _, settled := range []bool{false, true} {
 		for _, kind := range []string{"unsettled", "settled", "message", "streams"} {
 			t.Run(fmt.Sprintf("fast settled=%v/stuck %s", settled, kind), func(t *testing.T) {

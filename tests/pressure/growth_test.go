@@ -16,7 +16,7 @@ func TestGrowth_CreditEarnedWithSmallMessages(t *testing.T) {
 	rig.Parallel(t)
 	const large = 100_000      // bytes, less than unboundBytes
 	const elasticWindow = 2048 // frames
-	b := harness.Start(t, harness.Loopback)
+	b := harness.Start(t, smallFrames)
 	in := receiver(t, session(t, b.Addr()), "q", raw.ReceiverOptions{})
 	in.AddCredit(1000)
 	conn := dial(t, b.Addr(), raw.Options{})

@@ -24,6 +24,9 @@ const (
 	readChunk    = 256 << 10
 )
 
+// smallFrames pins the frame size for which bound is calculated. Otherwise it would depend on the machine's memory.
+var smallFrames = harness.Listeners("maxFrameSize: 16384")
+
 // bound is the formula for payload bytes: stage 1 for each session
 // that sends, stages 2 and 3 for each stream, an output batch for each
 // connection.
@@ -57,7 +60,7 @@ func TestStoppedReceivers_HoldLittleAndHarmNobody(t *testing.T) {
 	rig.Parallel(t)
 	const streams = 8
 	size := int64(sized(100<<20, 24<<20))
-	b := harness.Start(t, harness.Loopback)
+	b := harness.Start(t, smallFrames)
 
 	// The unrelated pair.
 	other := receiver(t, session(t, b.Addr()), "other", raw.ReceiverOptions{Credit: 1000})

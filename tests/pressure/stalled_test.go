@@ -2,6 +2,7 @@ package pressure
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -15,9 +16,19 @@ import (
 // an outgoing threshold each. A session with one sending link gets no overflow.
 func TestStalledStreamsStayWithinTheirWindows(t *testing.T) {
 	rig.Parallel(t)
-	const streams, size, maxBuffers = 8, 100_000_000, 64 << 20
+	t.Run("frames of 16 KiB", func(t *testing.T) { stallStreams(t, smallFrames, 16<<10, 64<<20) })
+	t.Run("chosen frames", func(t *testing.T) {
+		config := strings.Replace(harness.Loopback, "id: test", "id: test\n memoryLimit: 2Gi", 1)
+		stallStreams(t, config, 48<<10, 128<<20) // each of the eight windows is 8 MiB larger
+	})
+}
+
+// stallStreams checks the formula of sizing.md, in which a session's first window has 256 frames.
+func stallStreams(t *testing.T, config string, frameSize, maxBuffers int64) {
+	const streams, size = 8, 100_000_000
+	window := 256 * frameSize
 	const inSessions = `sluice_stage_bytes{stage="session"}`
-	b := harness.Start(t, harness.Loopback)
+	b := harness.Start(t, config)
 	var wg sync.WaitGroup
 	t.Cleanup(wg.Wait)
 	var conns []*raw.Conn
@@ -46,11 +57,14 @@ func TestStalledStreamsStayWithinTheirWindows(t *testing.T) {
 	s := b.Sample()
 	windows := int64(s.Metrics[inSessions])
 	staged := windows + int64(s.Metrics[`sluice_stage_bytes{stage="content"}`]+s.Metrics[`sluice_stage_bytes{stage="outgoing"}`])
-	limit := bound(streams, streams, 2*streams)
+	limit := bound(streams, streams, 2*streams) + streams*(window-sessionBytes+frameSize-maxFrameSize)
 	report(t, "%d stalled streams of 100 MB: stages %s, buffers %s, peak RSS %s; formula %s",
 		streams, mib(staged), mib(int64(s.Metrics["sluice_buffer_bytes"])), mib(s.Peak), mib(limit))
-	if windows > streams*sessionBytes || staged > limit {
-		t.Errorf("%s in sessions and %s in all stages, want at most %s and %s", mib(windows), mib(staged), mib(streams*sessionBytes), mib(limit))
+	if windows > streams*window || staged > limit {
+		t.Errorf("%s in sessions and %s in all stages, want at most %s and %s", mib(windows), mib(staged), mib(streams*window), mib(limit))
+	}
+	if windows <= streams*window/2 {
+		t.Errorf("only %s in sessions, so the frames are smaller than %d bytes", mib(windows), frameSize)
 	}
 	b.CheckBuffers(t, maxBuffers)
 	rig.RecordMemory(t, "peak RSS", s.Peak)

@@ -195,6 +195,11 @@ func TestDiffOfClientDefaults(t *testing.T) {
 	const listener = "listener: {name: in, host: 127.0.0.1, port: 0, saslMechanisms: ANONYMOUS, %s}"
 	for _, c := range []struct{ running, file, want string }{
 		{"", "", "^nothing would change"},
+		{"maxFrameSize: 16384", "maxFrameSize: 16384", "^nothing would change"},
+		{"maxFrameSize: 65536", "maxFrameSize: 65536", "^nothing would change"},
+		{"", "maxFrameSize: 16384", "changes maxFrameSize;"},
+		{"", "maxFrameSize: 65536", "changes maxFrameSize;"},
+		{"maxFrameSize: 16384", "", "changes maxFrameSize;"},
 		{"", "idleTimeoutSeconds: 60", "^nothing would change"},
 		{"idleTimeoutSeconds: 16", "", "changes idleTimeoutSeconds;"},
 	} {
@@ -214,6 +219,9 @@ func TestDiffOfFormerClientDefaults(t *testing.T) {
 		file      string
 		changes   int
 	}{
+		{"maxFrameSize", 16384, "", 0},
+		{"maxFrameSize", 16384, "maxFrameSize: 16384", 0},
+		{"maxFrameSize", 65536, "", 1},
 		{"idleTimeoutSeconds", 16, "", 0},
 		{"idleTimeoutSeconds", 16, "idleTimeoutSeconds: 60", 1},
 		{"idleTimeoutSeconds", 30, "", 1},

@@ -70,6 +70,7 @@ func adoptOmissions(running, cfg *config.Config) {
 		old.DistributionOmitted = old.Distribution == config.Balanced && now.DistributionOmitted
 	})
 	inCommon(running.Listeners, cfg.Listeners, (*config.Listener).Key, func(old, now *config.Listener) {
+		old.MaxFrameSizeOmitted = old.MaxFrameSize == config.DefaultFrameSize && now.MaxFrameSizeOmitted
 		if old.IdleTimeout == config.RouterIdleTimeout && now.IdleTimeoutOmitted {
 			old.IdleTimeout = now.IdleTimeout
 		}
@@ -98,6 +99,9 @@ func settings(e *schema.Entity, names []string, row []any) map[string]any {
 	}
 	if i := slices.Index(names, "distributionOmitted"); i >= 0 && i < len(row) && row[i] == true {
 		delete(given, "distribution")
+	}
+	if i := slices.Index(names, "maxFrameSizeOmitted"); i >= 0 && i < len(row) && row[i] == true {
+		delete(given, "maxFrameSize")
 	}
 	return given
 }

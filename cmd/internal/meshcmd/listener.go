@@ -41,7 +41,7 @@ func (s siteConfig) clientListenAddress() string {
 
 func (w *confWriter) clientListener(address string) {
 	w.listener("Remote clients, with a certificate of the mesh or as one of its users.", "clients", address, "sslProfile", "mesh", "meshClients", "yes",
-		"requireSsl", "yes", "authenticatePeer", "yes", "saslMechanisms", "EXTERNAL SCRAM-SHA-512 SCRAM-SHA-256 PLAIN", "maxFrameSize", "65536")
+		"requireSsl", "yes", "authenticatePeer", "yes", "saslMechanisms", "EXTERNAL SCRAM-SHA-512 SCRAM-SHA-256 PLAIN")
 }
 
 // approve replaces the client hosts that a joining site has requested with the hosts that the CA has approved, which include

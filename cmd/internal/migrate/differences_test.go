@@ -70,6 +70,7 @@ func TestDifferences(t *testing.T) {
 		{"failover: URL", "%", route, "router: {}"},
 		{"maxSessions: 32768", "listener: {%}", "", "maxSessions: 32768"},
 		{"raise sessionBytes", "listener: {%}", "", "sessionBytes: 32Mi"},
+		{"maxFrameSize: 16384", "listener: {%}", "", "maxFrameSize: 16384"},
 		{"idleTimeoutSeconds: 16", "listener: {%}", "", "idleTimeoutSeconds: 16"},
 		{"maxLinks", "listener: {%}", "", "maxLinks: 100000"},
 		{"initialHandshakeTimeoutSeconds", "listener: {%}", "", "initialHandshakeTimeoutSeconds: 60"},

@@ -1,6 +1,6 @@
 router: {id: front}
 listener:
-  - {host: 127.0.0.1, port: 5673, maxFrameSize: 65536}
+  - {host: 127.0.0.1, port: 5673}
 connector:
   - {name: artemis, host: 127.0.0.1, port: 61616, role: route-container}
 linkRoute:

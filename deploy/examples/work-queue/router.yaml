@@ -1,7 +1,7 @@
 router: {id: jobs}
 listener:
   # A blocking client sends no heartbeats while it works, so allow for the longest job.
-  - {host: 127.0.0.1, port: 5672, idleTimeoutSeconds: 600, maxFrameSize: 65536}
+  - {host: 127.0.0.1, port: 5672, idleTimeoutSeconds: 600}
 address:
   - prefix: thumbnails
     workQueue: true               # jobs wait for an absent worker

@@ -14,7 +14,7 @@ func TestDefaultIsOpenToThisMachineOnly(t *testing.T) {
 		t.Fatalf("listeners %+v, warnings %v", c.Listeners, c.Warnings)
 	}
 	amqp, http := c.Listeners[0], c.Listeners[1]
-	if amqp.Address() != "127.0.0.1:5672" || amqp.HTTP || amqp.MaxFrameSize != 65536 || amqp.LinkCapacity != 250 {
+	if amqp.Address() != "127.0.0.1:5672" || amqp.HTTP || !amqp.ChoosesFrameSize() || amqp.LinkCapacity != 250 {
 		t.Errorf("AMQP listener: %+v", amqp)
 	}
 	if http.Address() != "127.0.0.1:8672" || !http.HTTP || !http.Healthz || !http.Metrics {

@@ -414,7 +414,7 @@ func TestOverrides(t *testing.T) {
 	if problems != nil || c.Router.ID != "X" || len(c.Listeners) != 3 || c.LogLevels.String() != "debug+" {
 		t.Fatalf("%+v %v", c, problems)
 	}
-	if l := c.Listeners[1]; l.Address() != "[::1]:7001" || l.MaxFrameSize != 65536 || l.LinkCapacity != 250 {
+	if l := c.Listeners[1]; l.Address() != "[::1]:7001" || !l.ChoosesFrameSize() || l.LinkCapacity != 250 {
 		t.Errorf("%+v", l)
 	}
 	c, problems = over(Overrides{HTTP: "127.0.0.1:9000"})

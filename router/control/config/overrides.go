@@ -43,10 +43,6 @@ func (b *builder) override(o Overrides) {
 	}
 }
 
-// overrideFrameSize is the max-frame-size of listeners from the command line,
-// in bytes: that of the default configuration rather than of the schema.
-const overrideFrameSize = "65536"
-
 func (b *builder) listenOverride(text string, pos Position, http bool) {
 	host, port, err := net.SplitHostPort(text)
 	if err != nil && !strings.Contains(text, ":") {
@@ -56,7 +52,7 @@ func (b *builder) listenOverride(text string, pos Position, http bool) {
 		b.mistake(pos, "the address must be HOST:PORT, :PORT or PORT, but is %s", quoted(text))
 		return
 	}
-	values := map[string]any{"host": host, "port": port, "maxFrameSize": overrideFrameSize, "http": http, "allowInsecure": b.overrides.AllowInsecure}
+	values := map[string]any{"host": host, "port": port, "http": http, "allowInsecure": b.overrides.AllowInsecure}
 	attrs := valueOf(values, Position{}).attrs
 	b.addListener(checkSection(section{name: "listener", pos: pos, attrs: attrs}, b.reporter))
 }

@@ -37,11 +37,14 @@ var (
 	_ selfTuning = (*Connector)(nil)
 )
 
-// isFixed reports whether an entity has a self-tuning limit of this name that must not grow, or names the distribution
-// balanced. Such an attribute differs from its default although it has the same value.
+// isFixed reports whether an entity has a self-tuning limit of this name that must not grow, names the distribution
+// balanced, or names the default frame size for clients. Such an attribute differs from its default although it has the same value.
 func isFixed(entity any, attribute string) bool {
 	if a, ok := entity.(*Address); ok {
 		return attribute == "distribution" && a.Distribution == Balanced && !a.DistributionOmitted
+	}
+	if l, ok := entity.(*Listener); ok && attribute == "maxFrameSize" {
+		return l.Role == RoleNormal && l.MaxFrameSize == DefaultFrameSize && !l.MaxFrameSizeOmitted
 	}
 	l, ok := entity.(selfTuning)
 	return ok && l.FixedWindows().has(attribute)

@@ -14,7 +14,12 @@ func (d *Desk) listenerKind() *kind {
 		loaded: func(c *config.Config) config.Listener { return c.Listeners[0] },
 		key:    func(l *config.Listener) (host, port, name string) { return l.Host, l.Port, l.Name },
 		config: func(l *config.Listener) *config.Listener { return l },
-		status: func(l *config.Listener) map[string]any { return map[string]any{"fixedLimits": orNil(l.Fixed.String())} },
+		status: func(l *config.Listener) map[string]any {
+			return map[string]any{
+				"fixedLimits": orNil(l.Fixed.String()), "maxFrameSizeOmitted": l.ChoosesFrameSize(),
+				"maxFrameSize": config.AMQPValue(int64(l.FrameSize(d.router.Memory().Promises()))),
+			}
+		},
 	}.kind(d)
 }
 

@@ -121,6 +121,8 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 		}
 	}()
 	cfg := s.transportConfig(&l.cfg.Limits)
+	cfg.MaxFrameSize = l.cfg.FrameSize(s.state.Memory().Promises())
+	cfg.AutoFrameSize = l.cfg.ChoosesFrameSize()
 	c := &connection{via: l.cfg.Name, listener: l.Name, cost: l.cfg.Cost, extra: l.cfg.OpenProperties, others: l.cfg.FailoverURLs, tokens: l.tokens}
 	c.login = login.Login{Listener: l.cfg, Methods: l.methods, From: auth.Source(peer.Conn.RemoteAddr().String()), TLS: peer.TLS, Began: time.Now()}
 	cfg.SASLServer = c.login.SASL

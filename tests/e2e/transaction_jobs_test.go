@@ -9,6 +9,7 @@ import (
 	. "sluice/amqp/amqptest"
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
+	"sluice/router/forward/traffic"
 )
 
 func TestTransactionLastsForItsJob(t *testing.T) {
@@ -144,4 +145,60 @@ func TestTransactedReceiverKeepsItsRoleForTheLongerTimeout(t *testing.T) {
 			slow.settleAll(in, messaging.Accepted)
 		}))
 	}
+}
+
+// Qpid JMS accepts a job in its transaction before the work, so a hung worker has no unsettled delivery.
+func TestProblems_TransactedWorker(t *testing.T) {
+	o := jobQueues
+	o.Limits.LocalTransactions = true
+	// begin returns the worker, and a function that has it accept one more job in its transaction.
+	begin := func(t *testing.T, address string) (n *txnNetwork, worker *txnClient, take func()) {
+		n = localNetwork(t, o)
+		worker, other := n.client().declare(), n.client()
+		jobs, producer := worker.consumer(address), other.producer(address)
+		return n, worker, func() {
+			other.transfer(producer, noState, txnMessage("", 1, 10), false)
+			wantNumbers(t, worker.settleAll(jobs, inTxn(worker.txn, messaging.Accepted)), 1)
+		}
+	}
+	for address, advice := range map[string]string{"jobs": "unsettledTimeoutSeconds", "plain": "Close its connection"} {
+		for _, rollback := range []bool{false, true} {
+			t.Run(fmt.Sprintf("hangs at %s, rollback=%v", address, rollback), bubbles(func(t *testing.T) {
+				n, worker, take := begin(t, address)
+				take()
+				wait(25)
+				wantProblems(t, "at first", n.near)
+				wait(20)
+				wantStuck(t, n.near, fmt.Sprintf("has 1 message from %q and does not settle it", address), advice)
+				if s := n.near.Inside().Snapshot(); s.LinksStuck != 1 || s.OldestUnsettled < 45*time.Second {
+					t.Errorf("%d stuck links, and the oldest unsettled message is %v old", s.LinksStuck, s.OldestUnsettled)
+				}
+				if err := worker.discharge(rollback); err != nil {
+					t.Fatal(err)
+				}
+				wait(15)
+				wantProblems(t, "after the discharge", n.near)
+			}))
+		}
+	}
+	t.Run("within the timeout", bubbles(func(t *testing.T) {
+		n, _, take := begin(t, "long")
+		take()
+		wait(300)
+		wantProblems(t, "during a long job", n.near)
+		rows := n.near.Inside().Traffic()
+		if queue := traffic.WorkQueueOf(&rows[0]); queue == nil || queue.Oldest == 0 || rows[0].Unsettled != 1 {
+			t.Errorf("the job does not count as unfinished: %+v, %+v", rows[0], queue)
+		}
+	}))
+	t.Run("batch", bubbles(func(t *testing.T) {
+		n, _, take := begin(t, "jobs")
+		for range 6 {
+			take()
+			wait(20)
+			wantProblems(t, "while it takes jobs", n.near)
+		}
+		wait(25)
+		wantStuck(t, n.near, `has 6 messages from "jobs" and does not settle them`, "unsettledTimeoutSeconds")
+	}))
 }

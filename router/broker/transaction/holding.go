@@ -154,6 +154,9 @@ func (h *holding) retire(s *links.Sender, c links.HeldCopy, outcome messaging.De
 	if _, has := h.jobs[s]; !has {
 		h.noteJob(s, c.UnsettledTimeout())
 	}
+	job := h.jobs[s]
+	job.latest = h.conn.Now
+	h.jobs[s] = job
 	h.outcomes = append(h.outcomes, heldOutcome{c, outcome.Clone()})
 	h.grow(outcomeCost + int64(len(outcome.Raw)))
 }
@@ -161,6 +164,7 @@ func (h *holding) retire(s *links.Sender, c links.HeldCopy, outcome messaging.De
 // A heldJob records when a transaction first held a message from an outgoing link.
 type heldJob struct {
 	since   int64
+	latest  int64         // when it took its latest message from that link
 	timeout time.Duration // the unsettled timeout of the message's address; 0 for none
 }
 
@@ -173,7 +177,7 @@ func (h *holding) noteJob(s *links.Sender, timeout time.Duration) {
 	if h.jobs == nil {
 		h.jobs = make(map[*links.Sender]heldJob)
 	}
-	h.jobs[s] = heldJob{h.conn.Now, timeout}
+	h.jobs[s] = heldJob{since: h.conn.Now, timeout: timeout}
 	h.timed = h.timed || timeout > 0
 	switch {
 	case !h.timed:

@@ -321,6 +321,21 @@ func (p *Plain) HoldsJob(s *links.Sender, limit int64) bool {
 	return false
 }
 
+// Uncommitted visits the received messages that wait for the client to discharge their transaction. The argument idleSince
+// is when the transaction took its latest message from the same link, so a client that is working through a batch stays young.
+func (p *Plain) Uncommitted(visit func(held links.HeldCopy, idleSince int64)) {
+	for _, x := range p.table.open {
+		if x.holding == nil {
+			continue
+		}
+		for _, o := range x.holding.outcomes {
+			if job, has := x.holding.firstJob(o.copy.Link()); has {
+				visit(o.copy, job.latest)
+			}
+		}
+	}
+}
+
 // RecallJobs fails the transactions that hold jobs from s, unless the client has discharged them. It serves
 // links.Sender.Recall and links.Sender.RecallJobs.
 func (p *Plain) RecallJobs(s *links.Sender) {

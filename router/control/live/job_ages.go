@@ -19,19 +19,20 @@ func (st *State) addSentJobs(t *trafficTable) {
 		return
 	}
 	oldest := make(map[links.Address]int64)
-	visit := func(_ int, u transport.Unsettled) {
-		sent, ok := u.(*links.Copy)
-		if !ok {
-			return
-		}
-		d := sent.Delivery()
+	note := func(d *links.Delivery) {
 		if arrived, known := oldest[d.At()]; !known || d.Arrived < arrived {
 			oldest[d.At()] = d.Arrived
+		}
+	}
+	visit := func(_ int, u transport.Unsettled) {
+		if sent, ok := u.(*links.Copy); ok {
+			note(sent.Delivery())
 		}
 	}
 	for _, c := range st.All() {
 		c.Driver.Do(func(tc *transport.Conn) {
 			tc.Sessions(func(s *transport.Session) { s.Unsettled(visit) })
+			c.uncommitted(func(held links.HeldCopy, _ int64) { note(held.Delivery()) })
 		})
 	}
 	for place, arrived := range oldest {

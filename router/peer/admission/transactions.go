@@ -43,6 +43,13 @@ func (c *Client) Transactions() (open int, bytes int64) {
 	return c.transactions.plain.Usage()
 }
 
+// Uncommitted is transaction.Plain.Uncommitted for the client's transactions.
+func (c *Client) Uncommitted(visit func(held links.HeldCopy, idleSince int64)) {
+	if c.transactions != nil {
+		c.transactions.plain.Uncommitted(visit)
+	}
+}
+
 // attachCoordinator answers an attach to a transaction coordinator that no link route has taken.
 func (c *Client) attachCoordinator(a *frames.Attach) (transport.Link, *frames.Attach, *amqp.Error) {
 	refusal := func() *amqp.Error {

@@ -57,7 +57,7 @@ func guardedMetrics(c *config.Config) []config.Position {
 func admitsRemoteUsers(c *config.Config) bool {
 	return len(c.Listeners) == 0 || slices.ContainsFunc(c.Listeners, func(l config.Listener) bool {
 		hasUsers := l.UsersFile()+l.SASLPlugin+l.OAuthProvider != "" || (l.ClientAuth() != tls.NoClientCert && !usesMesh(c, &l))
-		return l.Reachable() && l.Role != config.RoleInterRouter && (!l.HTTP || l.WebSockets) && hasUsers
+		return l.Reachable() && l.Role != config.RoleInterRouter && l.TakesAMQP() && hasUsers
 	})
 }
 

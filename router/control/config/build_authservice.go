@@ -30,7 +30,7 @@ func (b *builder) addAuthService(e *entity) {
 		b.checkHost(e)
 		b.checkPort(e)
 	}
-	if s.SSLProfile == "" && s.Host != "" && !loopback(s.Host) && !b.flawed(e) {
+	if s.SSLProfile == "" && s.Host != "" && !IsLoopback(s.Host) && !b.flawed(e) {
 		b.warn(e.pos, "the passwords of users go to %s without encryption; set sslProfile in the authServicePlugin", s.Address())
 	}
 	b.config.AuthServices = append(b.config.AuthServices, s)
@@ -44,7 +44,7 @@ func (b *builder) checkPlugin(e *entity) {
 	if e.text("saslUsersFile") != "" {
 		b.mistake(e.posOf("saslUsersFile"), "both saslPlugin and saslUsersFile are given; use one of them")
 	}
-	if !e.yes("authenticatePeer") && !e.yes("allowInsecure") && loopback(e.text("host")) {
+	if !e.yes("authenticatePeer") && !e.yes("allowInsecure") && IsLoopback(e.text("host")) {
 		b.warn(e.posOf("saslPlugin"), "clients can skip the login that saslPlugin checks; set authenticatePeer: yes in the listener")
 	}
 }

@@ -71,5 +71,5 @@ func (c *Connector) usesTLS() bool { return c.SSLProfile != "" || c.TunnelSSLPro
 
 // exposed reports whether the connector's traffic may cross a network unencrypted.
 func (c *Connector) exposed() bool {
-	return !c.usesTLS() && (c.ProxyProfile != "" || !loopback(c.Host))
+	return !c.usesTLS() && (c.ProxyProfile != "" || !IsLoopback(c.Host))
 }

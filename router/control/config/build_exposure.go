@@ -13,7 +13,7 @@ import (
 // started and refused everybody would pass its readiness probe, and a rollout would lock all clients out.
 func (b *builder) applyNetworkDefaults(e *entity, l *Listener) {
 	replaced := e.pos.Line > 0 && b.overrides.replace(l) // by --listen or --http, so it never opens
-	if loopback(l.Host) || l.AllowInsecure || replaced {
+	if IsLoopback(l.Host) || l.AllowInsecure || replaced {
 		return
 	}
 	if l.SSLProfile != "" && e.given["requireSsl"] == nil && !l.RequireEncrypted {
@@ -29,12 +29,13 @@ func (b *builder) applyNetworkDefaults(e *entity, l *Listener) {
 	switch {
 	case e.given["authenticatePeer"] != nil || l.listsAnonymous():
 		l.DeclaredOpen = l.Open()
-	case !l.Open() && (l.takesAMQP() || l.SASLUsersFile == ""): // a port for monitoring needs a login only if it has users
+	case !l.Open() && (l.TakesAMQP() || l.SASLUsersFile == ""): // a port for monitoring needs a login only if it has users
 	case !b.migrating && b.namesLogin(l):
 		l.AuthenticatePeer = true
 		if l.SSLProfile == "" && l.SASLUsersFile != "" && l.Allows(sasl.MechanismPlain) {
 			b.warn(e.posOf("saslUsersFile"), "clients may send their passwords without encryption; set sslProfile in the listener "+
-				`("sluice mesh init --client-hosts HOST" sets up a router with its own certificates), or authenticatePeer: yes if this is intended`)
+				`("sluice mesh init --client-hosts HOST" sets up a router with its own certificates), `+
+				"or saslMechanisms: SCRAM-SHA-256 if all clients support it")
 		}
 	case !b.flawed(e): // the mistake may be a misspelt authenticatePeer
 		b.reporter.add(noLogin(l))
@@ -47,7 +48,7 @@ func (l *Listener) OpenByOmission() bool { return l.Open() && !l.AllowInsecure &
 // Open reports whether the listener is not on loopback, and carries messages for peers that have neither logged in nor shown a
 // certificate.
 func (l *Listener) Open() bool {
-	return !loopback(l.Host) && l.takesAMQP() && !l.AuthenticatePeer && !l.DemandsCertificate()
+	return !IsLoopback(l.Host) && l.TakesAMQP() && !l.AuthenticatePeer && !l.DemandsCertificate()
 }
 
 // DemandsCertificate reports whether every peer needs a client certificate to get past the TLS handshake.
@@ -93,33 +94,4 @@ func noLogin(l *Listener) Problem {
 // opening returns the repair that turns one of a listener's requirements off.
 func opening(l *Listener, attribute, admitted string) *Repair {
 	return &Repair{Pos: l.Pos, Add: attribute + ": no", Why: fmt.Sprintf("listener %s admits %s", l.Address(), admitted)}
-}
-
-// IgnoredVhosts returns an error if c has vhosts, and does not say whether the router should enforce them. Otherwise it returns
-// nil.
-func (c *Config) IgnoredVhosts() *Problem {
-	if len(c.Vhosts) == 0 || !c.PolicyOmitted {
-		return nil
-	}
-	return &Problem{
-		Pos: c.Vhosts[0].Pos,
-		Text: "enableVhostPolicy is not set, so the vhosts are ignored and every client can use every address; " +
-			"set enableVhostPolicy: yes in a policy section, or enableVhostPolicy: no if this is intended",
-		Repair: &Repair{
-			Pos: c.Policy.Pos, Section: "policy", Add: "enableVhostPolicy: no", Why: "the vhosts are ignored, and every client can use every address",
-		},
-	}
-}
-
-// refuseUnsafe reports an error that concerns the sections at the given positions. If one of those sections is in a mesh
-// configuration that an earlier release has applied, the error is only a warning: the site has to run before a correction can
-// be applied.
-func (b *builder) refuseUnsafe(p Problem, sections ...Position) {
-	if b.mesh != nil && b.mesh.Unchecked && slices.ContainsFunc(sections, b.mesh.has) {
-		p.Warning, p.Repair = true, nil
-		p.Text += `. Correct the mesh configuration with "sluice mesh apply"`
-		b.tolerated = append(b.tolerated, p)
-		return
-	}
-	b.reporter.add(p)
 }

@@ -71,7 +71,7 @@ func (b *builder) checkURL(e *entity, name string) (https bool) {
 		b.mistake(g.value.pos, "%s must be a URL such as https://login.example.com, but is %s", name, quoted(g.text))
 		return false
 	}
-	if fetched := name == "jwksUrl" || e.get("jwksUrl") == nil; fetched && u.Scheme == "http" && !loopback(u.Hostname()) {
+	if fetched := name == "jwksUrl" || e.get("jwksUrl") == nil; fetched && u.Scheme == "http" && !IsLoopback(u.Hostname()) {
 		const risk = "the provider's keys without encryption, so an attacker can replace them and log in as any user"
 		if allow := e.get("allowHttp"); allow != nil && allow.yes {
 			b.warn(g.value.pos, "the router fetches "+risk+"; use https in %s", name)
@@ -93,7 +93,7 @@ func (b *builder) checkProvider(e *entity, l *Listener) {
 		b.mistake(pos, "both oauthProvider and saslPlugin are given; use one of them")
 	case l.Role.BetweenRouters():
 		b.mistake(pos, "oauthProvider is not allowed with role: %s; set saslUsersFile, or sslProfile and saslMechanisms: EXTERNAL", l.Role)
-	case !l.takesAMQP():
+	case !l.TakesAMQP():
 		b.warn(pos, "oauthProvider has no effect, because this HTTP listener does not accept AMQP clients; set websockets: yes, or remove oauthProvider")
 	case !slices.ContainsFunc(saslSupported, l.AllowsTokens) && (l.Role != RoleNormal || !l.Allows("ANONYMOUS")):
 		b.warn(pos, "oauthProvider has no effect, because saslMechanisms has none of OAUTHBEARER, XOAUTH2 and PLAIN")

@@ -463,3 +463,32 @@ func (b *builder) checkPeerIDs(e *entity, ids []string, hasUsers bool) {
 		}
 	}
 }
+
+// IgnoredVhosts returns an error if c has vhosts, and does not say whether the router should enforce them. Otherwise it returns
+// nil.
+func (c *Config) IgnoredVhosts() *Problem {
+	if len(c.Vhosts) == 0 || !c.PolicyOmitted {
+		return nil
+	}
+	return &Problem{
+		Pos: c.Vhosts[0].Pos,
+		Text: "enableVhostPolicy is not set, so the vhosts are ignored and every client can use every address; " +
+			"set enableVhostPolicy: yes in a policy section, or enableVhostPolicy: no if this is intended",
+		Repair: &Repair{
+			Pos: c.Policy.Pos, Section: "policy", Add: "enableVhostPolicy: no", Why: "the vhosts are ignored, and every client can use every address",
+		},
+	}
+}
+
+// refuseUnsafe reports an error that concerns the sections at the given positions. If one of those sections is in a mesh
+// configuration that an earlier release has applied, the error is only a warning: the site has to run before a correction can
+// be applied.
+func (b *builder) refuseUnsafe(p Problem, sections ...Position) {
+	if b.mesh != nil && b.mesh.Unchecked && slices.ContainsFunc(sections, b.mesh.has) {
+		p.Warning, p.Repair = true, nil
+		p.Text += `. Correct the mesh configuration with "sluice mesh apply"`
+		b.tolerated = append(b.tolerated, p)
+		return
+	}
+	b.reporter.add(p)
+}

@@ -223,26 +223,26 @@ func (b *builder) checkListenerSecurity(e *entity, l *Listener, isHost bool) {
 		required := l.ClientAuth() == tls.RequireAndVerifyClientCert
 		b.servers = append(b.servers, tlsServer{e.posOf("sslProfile"), l.SSLProfile, external || required, required && !external})
 	}
-	if external && noTLS && len(l.SASLMechanisms) == 1 && l.takesAMQP() {
+	if external && noTLS && len(l.SASLMechanisms) == 1 && l.TakesAMQP() {
 		b.mistake(e.posOf("saslMechanisms"), "EXTERNAL needs an sslProfile; set sslProfile in the listener, or use another mechanism")
 	} else if external && noTLS {
 		b.warn(e.posOf("saslMechanisms"), "the listener has no sslProfile, so the router does not offer EXTERNAL")
 	}
 	users := l.UsersFile() != "" || l.SASLPlugin != "" || l.MeshClients || b.elsewhere
 	token := l.OAuthProvider != "" || l.SASLPlugin != ""
-	if i := slices.IndexFunc(l.SASLMechanisms, func(name string) bool { return slices.Contains(sasl.BearerMechanisms, name) }); i >= 0 && !token && l.takesAMQP() {
+	if i := slices.IndexFunc(l.SASLMechanisms, func(name string) bool { return slices.Contains(sasl.BearerMechanisms, name) }); i >= 0 && !token && l.TakesAMQP() {
 		b.warn(e.posOf("saslMechanisms"), "the listener has no oauthProvider, so the router does not offer %s", l.SASLMechanisms[i])
 	}
-	if isHost && noTLS && !l.AllowInsecure && !loopback(l.Host) && slices.ContainsFunc(saslSupported, l.AllowsTokens) && l.takesAMQP() {
+	if isHost && noTLS && !l.AllowInsecure && !IsLoopback(l.Host) && slices.ContainsFunc(saslSupported, l.AllowsTokens) && l.TakesAMQP() {
 		b.warn(e.posOf("oauthProvider"), "clients send their tokens without encryption; set sslProfile in the listener, or both authenticatePeer: yes and allowInsecure: yes if this is intended")
 	}
-	if password && !users && !token && l.takesAMQP() {
+	if password && !users && !token && l.TakesAMQP() {
 		i := slices.IndexFunc(l.SASLMechanisms, withPassword)
 		b.warn(e.posOf("saslMechanisms"), "the listener has no saslUsersFile, so the router does not offer %s", l.SASLMechanisms[i])
 	}
 	canProve := external && !noTLS || users && slices.ContainsFunc(saslSupported, func(name string) bool { return withPassword(name) && l.Allows(name) }) ||
-		l.HTTP && !noTLS || slices.ContainsFunc(saslSupported, l.AllowsTokens) && l.takesAMQP()
-	canProve = canProve || l.SASLPlugin != "" && l.takesAMQP()
+		l.HTTP && !noTLS || slices.ContainsFunc(saslSupported, l.AllowsTokens) && l.TakesAMQP()
+	canProve = canProve || l.SASLPlugin != "" && l.TakesAMQP()
 	if l.AuthenticatePeer && !canProve && e.given["authenticatePeer"] == nil {
 		b.reporter.add(noLogin(l))
 	} else if l.AuthenticatePeer && !canProve {
@@ -289,11 +289,11 @@ func (b *builder) checkConnectorSecurity(e *entity, c *Connector) {
 	}
 }
 
-// takesAMQP tells whether messages can be sent and received here.
-func (l *Listener) takesAMQP() bool { return !l.HTTP || l.WebSockets }
+// TakesAMQP tells whether messages can be sent and received here.
+func (l *Listener) TakesAMQP() bool { return !l.HTTP || l.WebSockets }
 
-// loopback reports whether only this machine can connect to host.
-func loopback(host string) bool {
+// IsLoopback reports whether only this machine can connect to host.
+func IsLoopback(host string) bool {
 	if ip := net.ParseIP(host); ip != nil {
 		return ip.IsLoopback()
 	}

@@ -123,7 +123,7 @@ func (b *builder) checkConnectAddresses() {
 func (b *builder) checkOwnDoors(listeners map[hostPort][]binding) {
 	for i := range b.config.Connectors {
 		c := &b.config.Connectors[i]
-		if !loopback(c.Host) {
+		if !IsLoopback(c.Host) {
 			continue
 		}
 		to := bindingOf(&Listener{Host: c.Host, Port: c.Port, Family: c.Family})

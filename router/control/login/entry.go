@@ -107,8 +107,6 @@ func AnyHost(l *config.Listener) bool {
 	return l.Host == "" || host.IsUnspecified()
 }
 
-func onLoopback(l *config.Listener) bool { return !(&config.Listener{Host: l.Host}).Reachable() }
-
 // listensAt reports whether a listener has an address of the machine. It does not resolve host names, and assumes that they
 // lead to any address but a loopback one.
 func listensAt(l *config.Listener, at netip.Addr) bool {
@@ -118,7 +116,7 @@ func listensAt(l *config.Listener, at netip.Addr) bool {
 	if host, err := netip.ParseAddr(l.Host); err == nil {
 		return host.Unmap().WithZone("") == at.WithZone("")
 	}
-	return onLoopback(l) == at.IsLoopback()
+	return config.IsLoopback(l.Host) == at.IsLoopback()
 }
 
 // offLoopback reports whether the peer has connected to an address that other machines can reach.
@@ -126,7 +124,7 @@ func (e *Entry) offLoopback() bool { return e.At.IsValid() && !e.At.Addr().IsLoo
 
 // reaches reports whether the peer's machine could connect to a listener.
 func (e *Entry) reaches(l *config.Listener) bool {
-	return (!e.offLoopback() || !onLoopback(l)) && (!e.Forwarded || l.Reachable())
+	return (!e.offLoopback() || !config.IsLoopback(l.Host)) && (!e.Forwarded || l.Reachable())
 }
 
 // checkEntry refuses an accepted connection that could no longer be made. If its listener has been deleted without an heir,
@@ -137,7 +135,7 @@ func (r *Record) checkEntry(heir *config.Listener, now Rules) (refusal *amqp.Err
 		return cmp.Or(r.checkPort(heir), r.checkSecurity(heir), r.checkMethod(heir))
 	}
 	for _, l := range now.Listeners() {
-		if !r.hasRole(l) || (l.HTTP && !l.WebSockets) || !r.Entry.reaches(l) {
+		if !r.hasRole(l) || !l.TakesAMQP() || !r.Entry.reaches(l) {
 			continue
 		}
 		if refusal = r.checkSecurity(l); refusal == nil && l.AuthenticatePeer {

@@ -25,7 +25,7 @@ func (c checker) checkListener(tx *store.Tx, l *config.Listener) error {
 	if err := checkDuration("HandshakeTimeout", l.HandshakeTimeout); err != nil {
 		return err
 	}
-	if !takesAMQP(*l) {
+	if !l.TakesAMQP() {
 		return nil
 	}
 	if err := c.checkEndpoint(l.Role, &l.Limits, l.Cost); err != nil {
@@ -33,8 +33,6 @@ func (c checker) checkListener(tx *store.Tx, l *config.Listener) error {
 	}
 	return checkPolicy(c.policy(tx))
 }
-
-func takesAMQP(l config.Listener) bool { return !l.HTTP || l.WebSockets }
 
 // checkPolicy checks the policy of a router that has a listener for AMQP. A file can set the limit to zero on purpose.
 func checkPolicy(p *config.Policy) error {

@@ -102,8 +102,12 @@ func (c checker) checkSharedGroups(tx *store.Tx, change func(*config.Config)) er
 	}
 	after := *before
 	change(&after)
+	shared := after.SharedGroups()
+	if len(shared) == 0 {
+		return nil
+	}
 	known := before.SharedGroups()
-	for _, p := range after.SharedGroups() {
+	for _, p := range shared {
 		if !slices.ContainsFunc(known, func(old config.Problem) bool { return old.Text == p.Text }) {
 			return errors.New(p.Text)
 		}

@@ -24,7 +24,7 @@ func Config(c *config.Config) error {
 	if err := checkRouter(&c.Router); err != nil {
 		return fmt.Errorf("router: %w", err)
 	}
-	if slices.ContainsFunc(c.Listeners, takesAMQP) {
+	if slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return l.TakesAMQP() }) {
 		return checkPolicy(&c.Policy)
 	}
 	return nil

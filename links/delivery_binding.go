@@ -8,10 +8,11 @@ import (
 
 // A binding says to which links a Delivery goes.
 type binding struct {
-	bound   bool        // destinations are known
-	tallied atomic.Bool // of a branch: its parent has its outcome
-	copies  []*Copy
-	tally   tally
+	bound      bool        // destinations are known
+	streamLost bool        // a shared subscription has lost the stream, so the tally is not accepted (topic_loss.go)
+	tallied    atomic.Bool // of a branch: its parent has its outcome
+	copies     []*Copy
+	tally      tally
 }
 
 // bind binds c, the only copy.

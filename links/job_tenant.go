@@ -112,8 +112,12 @@ func (s *Sender) StateTenants() {
 }
 
 // handleRequest handles an unsettled disposition from the previous router. It may state a tenant, ask this router to inherit
-// jobs, or both. It is called under the lock of the sender's connection.
+// jobs, or both. It may instead recall a fetched message. It is called under the lock of the sender's connection.
 func (d *Delivery) handleRequest(p *transport.Disposition) {
+	if settle.Has(&p.State, settle.KeyRecall) {
+		d.recall()
+		return
+	}
 	inherits := settle.Has(&p.State, settle.KeyInherit)
 	stated := settle.TenantDepth(p.State)
 	if !inherits && stated == 0 {

@@ -54,10 +54,7 @@ func (i *Interest) Await() {
 	a := i.Address
 	la := a.lock()
 	defer la.release()
-	if la.senders.waiters == nil {
-		la.senders.waiters = make(map[waiter]struct{})
-	}
-	la.senders.waiters[i] = struct{}{}
+	la.senders.addWaiter(i)
 }
 
 // GateChanged implements waiter.

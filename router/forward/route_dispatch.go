@@ -28,6 +28,8 @@ type dispatcher struct {
 	origin origin          // the link's target; nil for messages that are republished (topic_republish.go)
 	// resumedBacklog is the backlog from which the messages are being taken, or nil if they have just arrived.
 	resumedBacklog *publishBacklog
+	// retriesFetched is set if the messages are being taken from a waitlist (broker_waitlist.go).
+	retriesFetched bool
 
 	// sorts is set if the batch comes from a client, and is large enough that it pays to cache name lookups in names and to
 	// merge similar small messages into batched deliveries.
@@ -81,6 +83,7 @@ func (p *dispatcher) close() {
 	p.r = nil
 	p.origin = nil
 	p.resumedBacklog = nil
+	p.retriesFetched = false
 	p.sorts = false
 	dispatcherPool.Put(p)
 }
@@ -97,6 +100,8 @@ type resolverSet struct {
 	// backlogs is set while messages for the address wait to be published. Later messages of the same connection must not
 	// overtake them (topic_publish_backlog.go).
 	backlogs *publishBacklogs
+	// waitlists is set while fetched messages wait for a receiver (broker_waitlist.go).
+	waitlists *waitlists
 }
 
 func (r *optionalResolvers) load() resolverSet {
@@ -124,6 +129,12 @@ func (r *optionalResolvers) setBacklogs(x *publishBacklogs) {
 	r.store(set)
 }
 
+func (r *optionalResolvers) setWaitlists(x *waitlists) {
+	set := r.load()
+	set.waitlists = x
+	r.store(set)
+}
+
 func (r *optionalResolvers) store(set resolverSet) {
 	if set == (resolverSet{}) {
 		r.current.Store(nil)
@@ -143,6 +154,7 @@ func (p *dispatcher) unattached(a *Address) bool { return p.r.Anonymous() || p.o
 // route applies the resolvers of a to messages for that address, and collects the resulting deliveries. If earlier messages
 // of the connection wait to be published at a, the messages join that backlog after the exchange bindings have been applied.
 func (p *dispatcher) route(a *Address, batch []*links.Delivery) {
+	batch = p.holdFetched(a, batch)
 	if x := a.resolvers.load().spread; x != nil {
 		batch = p.spread(a, x, batch)
 	}

@@ -21,6 +21,8 @@ type broker struct {
 	*conn
 	queue  []*message
 	credit int // for each producer
+
+	outcomes map[messaging.StateKind]int // that its consumers have given
 }
 
 func (r *run) startBroker(at site) *broker {
@@ -48,6 +50,9 @@ func (b *broker) addProducer(l *link) {
 }
 
 func (b *broker) addConsumer(l *link) {
+	if b.outcomes == nil {
+		b.outcomes = map[messaging.StateKind]int{}
+	}
 	l.next = func() *message {
 		if len(b.queue) == 0 {
 			return nil
@@ -57,10 +62,13 @@ func (b *broker) addConsumer(l *link) {
 		return m
 	}
 	l.onOutcome = func(m *message, outcome messaging.DeliveryState) {
+		b.outcomes[outcome.Kind]++
 		if outcome.Kind == messaging.StateAccepted {
+			m.deleted = true
 			return
 		}
 		b.run.requeued++
+		m.requeues++
 		if outcome.Kind != messaging.StateReleased {
 			m.retries++
 		}

@@ -65,11 +65,16 @@ func overFeeds(t *testing.T, scenario func(*run, *broker, feedCase)) {
 }
 
 // store gives the broker n messages of a colour, as a JMS publisher of a topic would have sent them.
-func (b *broker) store(ledger *run, n int, colour string) {
-	sections := &messaging.Message{ApplicationProperties: encoding.Map{{Key: "colour", Value: colour}}}
-	bareBytes := len(newTemplate(sections, 100).prefix)
+// The colour is their subject too.
+func (b *broker) store(ledger *run, n int, colour string) { b.storeSized(ledger, n, colour, 100) }
+
+func (b *broker) storeSized(ledger *run, n int, colour string, bodyBytes int) {
+	sections := &messaging.Message{
+		Properties: &messaging.Properties{Subject: colour}, ApplicationProperties: encoding.Map{{Key: "colour", Value: colour}},
+	}
+	bareBytes := len(newTemplate(sections, bodyBytes).prefix)
 	sections.MessageAnnotations = encoding.Map{{Key: amqp.Symbol("x-opt-jms-dest"), Value: int8(1)}}
-	t := newTemplate(sections, 100)
+	t := newTemplate(sections, bodyBytes)
 	t.bare = len(t.prefix) - bareBytes
 	publisher := &sender{link: &link{name: "the broker's publisher"}}
 	for range n {
@@ -138,27 +143,42 @@ func TestFilteredOutMessagesOfABrokerAreAccepted(t *testing.T) {
 	})
 }
 
-// A feed is a broker whose auto-link feeds a topic of the mixed test.
-const feedID, fedTopic = "feed", "fed"
+// In the mixed test, the auto-link of the broker feedID feeds fedTopic. That of exchangeFeedID feeds fedExchange, which is bound
+// to fedBinding.
+const feedID, fedTopic, exchangeFeedID, fedBinding = "feed", "fed", "exchange-feed", "painted"
 
 // subscriberVisitsFeed is a probe of the mixed test: a subscriber at any router takes a few of a broker's messages and leaves.
-// It runs once, because the broker has a single auto-link.
 func (m *mixed) subscriberVisitsFeed() {
 	const rule = "a broker deletes only messages that a subscriber has accepted"
+	m.visitFeed(rule, feedID, fedTopic, fedTopic+"/#", "$share/feed/"+fedTopic)
+}
+
+// receiverVisitsExchangeFeed is the same probe for the receiver of a binding.
+func (m *mixed) receiverVisitsExchangeFeed() {
+	m.visitFeed("a broker deletes only messages that a binding's receiver has accepted", exchangeFeedID, fedBinding)
+}
+
+// visitFeed runs once for each rule, because its broker has a single auto-link.
+func (m *mixed) visitFeed(rule, container string, sources ...string) {
 	at := slices.IndexFunc(m.live, func(r *bubble.Router) bool { return r.ID == "A" })
 	if at < 0 || slices.ContainsFunc(m.probes, func(p *probe) bool { return p.rule == rule }) {
 		return
 	}
 	p := m.startProbe(rule, 2)
 	p.sites[0].router = m.live[at]
-	b := &broker{conn: m.dial(feedID, p.sites[0], config.RoleRouteContainer)}
+	b := &broker{conn: m.dial(container, p.sites[0], config.RoleRouteContainer)}
 	p.conns = append(p.conns, b.conn)
 	b.accept = func(l *link) {
 		l.run = p.ledger
 		b.addConsumer(l)
 	}
 	b.store(p.ledger, 100, "red")
-	w := p.receive(p.sites[1], pick(m.rng, []string{fedTopic, fedTopic + "/#", "$share/feed/" + fedTopic}), 20)
+	w := p.receive(p.sites[1], pick(m.rng, sources), 20)
 	w.leaveAfter(5)
-	p.await(func() bool { return w.ended && !slices.ContainsFunc(p.ledger.messages, isDeletedUnseen) })
+	isMistreated := func(m *message) bool { return (m.deleted && len(m.verdicts) == 0) || m.requeues > 5 }
+	p.await(func() bool {
+		// The messages for an exchange stay in the router, so only those of a topic go back to the broker.
+		areBack := container != feedID || !slices.ContainsFunc(p.ledger.messages, isDeletedUnseen)
+		return w.ended && areBack && !slices.ContainsFunc(p.ledger.messages, isMistreated)
+	})
 }

@@ -70,6 +70,8 @@ type message struct {
 	verdicts   []verdict // in the order in which they were sent
 	settledFor []*worker // the receivers that got it settled
 	stored     bool      // the broker holds it
+	deleted    bool      // the broker has heard accepted
+	requeues   int       // times that the broker got it back
 	retries    int       // times that the broker requeued it without knowing whether it arrived
 }
 

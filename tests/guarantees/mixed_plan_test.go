@@ -134,7 +134,7 @@ type plan struct {
 	wholeBytes     bool // all addresses have that setting; see checkAborts
 	uplinkFaults   bool // the line of an edge router drops packets, and its interior router stops
 	firstPolls     bool // new workers poll without waiting
-	fedTopic       bool // an auto-link feeds a topic from a broker
+	fedTopic       bool // auto-links feed a topic and an exchange from brokers
 	closestJobs    bool // the work queues, other than the single active one, are closest instead of balanced
 	offByOne       bool // some producers announce an initial-delivery-count of 1 and count from 0
 	closestBinding bool // the exchange feeds a closest address instead of a balanced one
@@ -245,7 +245,10 @@ func (p *plan) options(id string) bubble.Options {
 		o.Addresses = append(o.Addresses, config.Address{Prefix: bankWaypoint, EgressPhase: 1})
 	}
 	if id == "A" && p.fedTopic {
-		o.AutoLinks = append(o.AutoLinks, config.AutoLink{Address: fedTopic, ContainerID: feedID, In: true})
+		o.AutoLinks = append(o.AutoLinks, config.AutoLink{Address: fedTopic, ContainerID: feedID, In: true},
+			config.AutoLink{Address: fedExchange, ContainerID: exchangeFeedID, In: true})
+		o.Exchanges = append(o.Exchanges, config.Exchange{Name: fedExchange, Address: fedExchange})
+		o.Bindings = append(o.Bindings, config.Binding{Exchange: fedExchange, Key: "red", NextHop: fedBinding})
 	}
 	if p.hasBroker() {
 		addDepot(&o, id)

@@ -165,6 +165,7 @@ func (m *mixed) stir() {
 	add(m.uplinkFaults, 1, m.lineDropsPackets)
 	add(m.uplinkFaults, 1, m.backlogMeetsUplinkChange)
 	add(m.fedTopic, 2, m.subscriberVisitsFeed)
+	add(m.fedTopic, 2, m.receiverVisitsExchangeFeed)
 
 	for range m.rng.IntN(2 * len(m.kinds)) {
 		m.consumerJoins()

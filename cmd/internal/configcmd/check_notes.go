@@ -23,15 +23,11 @@ func printNotes(c *cli.Context, notes []checkNote) {
 	}
 }
 
-// autoLinkNotes returns a note for each auto-link at which a broker can miss or delete messages.
+// autoLinkNotes returns a note for each auto-link at which a broker can miss messages.
 func autoLinkNotes(cfg *config.Config) (notes []checkNote) {
 	var distributions address.Tree[config.Distribution]
 	for i := range cfg.Addresses {
 		distributions.Insert(cfg.Addresses[i].Match, cfg.Addresses[i].Distribution)
-	}
-	exchanges := make(map[address.Address]bool)
-	for _, x := range cfg.Exchanges {
-		exchanges[address.Parse(x.Address, address.Identity{}).WithPhase('0'+byte(x.Phase))] = true
 	}
 	for _, l := range cfg.AutoLinks {
 		served := l.Serves(address.Identity{})
@@ -39,12 +35,7 @@ func autoLinkNotes(cfg *config.Config) (notes []checkNote) {
 		if !found {
 			distribution = cfg.Router.DefaultDistribution
 		}
-		switch {
-		case l.In && exchanges[served]:
-			notes = append(notes, checkNote{l.Pos, fmt.Sprintf("this autoLink feeds the exchange at %q. When a receiver disconnects, "+
-				"the broker can delete the messages that were on their way to it. While a binding has no receiver, the router can "+
-				"fetch and release the same messages in a loop. If no message may be lost, use a linkRoute instead", l.Address)})
-		case !l.In && distribution == config.Topic:
+		if !l.In && distribution == config.Topic {
 			notes = append(notes, checkNote{l.Pos, fmt.Sprintf("this autoLink sends the topic %q to a broker. While the broker is down, "+
 				"the topic accepts messages that the broker never gets. "+
 				"If the broker must store every message, replace distribution: topic with waypoint: yes", l.Address)})

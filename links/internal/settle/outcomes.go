@@ -30,6 +30,18 @@ var (
 	Gone = Modified(false, KeyGone)
 )
 
+// AsRefusal marks a release as a receiver's own, which ReleasedByReceiver alone does not prove: routers also use that for a
+// message that has found no receiver and must not be returned. Other outcomes are returned unchanged.
+func AsRefusal(outcome messaging.DeliveryState) messaging.DeliveryState {
+	if outcome.Kind == messaging.StateReleased {
+		outcome = ReleasedByReceiver
+	}
+	if !Has(&outcome, KeyReleased) || Has(&outcome, KeyRefused) {
+		return outcome
+	}
+	return withEntry(outcome, KeyRefused, encoding.AppendBool(nil, true))
+}
+
 // IsUnmatched reports whether state is Unmatched.
 func IsUnmatched(state *messaging.DeliveryState) bool {
 	return state.Kind == messaging.StateModified && bytes.Equal(state.Raw, Unmatched.Raw)
@@ -48,7 +60,7 @@ func modifiedCountedAs(state *messaging.DeliveryState) messaging.StateKind {
 	switch {
 	case IsUnmatched(state), Has(state, KeyRetired):
 		return messaging.StateAccepted
-	case Has(state, KeyEdgeOnly), Has(state, KeyGone):
+	case Has(state, KeyEdgeOnly), Has(state, KeyGone), Has(state, KeyRefused):
 		return messaging.StateReleased
 	}
 	return state.Kind

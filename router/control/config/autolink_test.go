@@ -45,22 +45,16 @@ func TestAutoLink_WithoutWaypoint(t *testing.T) {
 	}
 }
 
+// The messages that such an auto-link fetches in advance wait for a receiver, so there is nothing to warn of.
 func TestAutoLink_FeedsMulticastInAMesh(t *testing.T) {
-	const released = "are released, and count towards the delivery limit"
-	for _, c := range []struct {
-		router, section, direction string
-		warning                    string
-	}{
-		{"mode: interior", "prefix: q, distribution: multicast", "in", released},
-		{"mode: edge", "pattern: '*.a', distribution: topic", "in", released},
-		{"mode: interior, defaultDistribution: multicast", "prefix: other", "in", released},
-		{"mode: interior, defaultDistribution: multicast", "prefix: q, distribution: balanced", "in", ""},
-		{"mode: interior", "prefix: q, distribution: multicast", "out", ""},
-		{"mode: standalone", "prefix: q, distribution: multicast", "in", ""},
+	for _, c := range []struct{ router, section string }{
+		{"mode: interior", "prefix: q, distribution: multicast"},
+		{"mode: edge", "pattern: '*.a', distribution: topic"},
+		{"mode: interior, defaultDistribution: multicast", "prefix: other"},
 	} {
 		got := warningsOf("x.yaml", "router: {"+c.router+"}\naddress: {"+c.section+"}\n"+
-			"autoLink: {address: q.a, phase: 0, containerId: b, direction: "+c.direction+"}")
-		if strings.Contains(got, "delete messages") != (c.warning != "") || !strings.Contains(got, c.warning) {
+			"autoLink: {address: q.a, phase: 0, containerId: b, direction: in}")
+		if strings.Contains(got, "autoLink") {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}

@@ -95,26 +95,6 @@ func (b *builder) checkAutoLinks() {
 		tree.Insert(b.config.Addresses[i].Match, &b.config.Addresses[i])
 	}
 	b.checkPhases(&tree)
-	if mode := b.config.Router.Mode; mode == Interior || mode == EdgeMode {
-		b.checkMulticastFeeds(&tree)
-	}
-}
-
-// checkMulticastFeeds warns of auto-links that take more from a queue than receivers ask for: a multicast address
-// does not know the credit of receivers at other routers.
-func (b *builder) checkMulticastFeeds(tree *address.Tree[*Address]) {
-	kinds := map[Distribution]string{Multicast: "multicast address", Topic: "topic"}
-	for _, l := range b.config.AutoLinks {
-		distribution := b.config.Router.DefaultDistribution
-		if a, ok := tree.Match(address.Parse(l.Address, address.Identity{}).Text); ok {
-			distribution = a.Distribution
-		}
-		if kind := kinds[distribution]; l.In && kind != "" {
-			b.warn(l.Pos, "this autoLink feeds the %s %s in a mesh, which can make RabbitMQ delete messages: "+
-				"messages that receivers at other routers do not take are released, and count towards the delivery limit. "+
-				"Use distribution: balanced or a linkRoute, or remove the queue's delivery limit", kind, quoted(l.Address))
-		}
-	}
 }
 
 // checkPhases warns of auto-links whose messages nobody gets, or that get none, because the

@@ -3,6 +3,7 @@ package problems
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -34,6 +35,37 @@ func noReceivers(s *Snapshot) (list []finding) {
 		}
 	}
 	return sortedByKey(list)
+}
+
+// fetchedBacklogs finds the addresses at which messages that an auto-link has fetched wait for a receiver.
+func fetchedBacklogs(s *Snapshot) (list []finding) {
+	for i := range s.FetchedBacklogs {
+		b := &s.FetchedBacklogs[i]
+		list = append(list, finding{key: "fetched " + b.Key, describe: func() measure.Problem { return s.fetchedBacklog(b) }})
+	}
+	return sortedByKey(list)
+}
+
+func (s *Snapshot) fetchedBacklog(b *FetchedBacklog) measure.Problem {
+	p := aboutAddress(b.Key)
+	p.Waiting = b.Waiting
+	p.Text = fmt.Sprintf("router %s holds %s from a broker for %q, because ", s.ID, Count(b.Waiting, "message"), Short(p.Name))
+	p.Advice, p.Command = "Start a receiver. See the addresses", s.here(seeAddresses)
+	switch {
+	case len(b.Targets) > 0:
+		names := make([]string, len(b.Targets))
+		for i, name := range b.Targets {
+			names[i] = fmt.Sprintf("%q", Short(name))
+		}
+		p.Text += "the exchange finds no receiver at " + strings.Join(names, ", ")
+	case b.Unbound:
+		p.Text += "no binding of the exchange matches"
+		p.Advice = "Add a binding, or give the exchange an alternateAddress that has a receiver. See the exchanges"
+		p.Command = s.here("sluice stat exchanges")
+	default:
+		p.Text += "the address has no receiver"
+	}
+	return p
 }
 
 // noReceiver describes an address that has no receiver as far as this router knows.

@@ -99,6 +99,11 @@ var rules = []rule{
 		others: "other addresses have no receiver, and their senders wait at router %s",
 		seeAll: seeAddresses, oldestFirst: true,
 	},
+	{
+		kind: measure.NoReceivers, grace: shortGrace, find: fetchedBacklogs, heading: "A broker's messages wait at %q",
+		others: "other addresses have no receiver for a broker's messages at router %s",
+		seeAll: seeAddresses, oldestFirst: true,
+	},
 
 	// senders.go
 	{

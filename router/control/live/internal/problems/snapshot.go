@@ -70,6 +70,7 @@ type Snapshot struct {
 	Waiting         int // messages at addresses that are full or have no receiver
 	Failing         []failures.Report
 	FullQuotas      []FullQuota
+	FetchedBacklogs []FetchedBacklog
 	SlowSubscribers []SlowSubscriber
 	FilterBacklogs  []FilterBacklog
 	Losses          []Loss
@@ -223,6 +224,14 @@ type Loss struct {
 	Count, Unevaluated, Receivers uint64
 	Cause                         string
 	Jobs                          bool
+}
+
+// A FetchedBacklog is an exchange, a topic or a multicast address at which a broker's messages wait for a receiver.
+type FetchedBacklog struct {
+	Key     string
+	Waiting int
+	Targets []string // some of the addresses to which the exchange would pass the messages
+	Unbound bool     // a message matches no binding of the exchange
 }
 
 // An UnmatchedTopic has publishers and no subscriber.

@@ -371,6 +371,11 @@ func TestWordingAboutReceivers(t *testing.T) {
 				{Key: "M0all", Peer: app, Queue: true}, {Key: "M0one", Peer: app, Queue: true}, {Key: "M0t/a", Peer: app}, {Key: "M0half", Peer: app, Queue: true},
 			},
 		}},
+		situation{"messages of a broker", Snapshot{
+			FetchedBacklogs: []FetchedBacklog{
+				{Key: "M0news", Waiting: 250, Targets: []string{"sport", "weather"}}, {Key: "M0t/a", Waiting: 1}, {Key: "M0x", Waiting: 3, Unbound: true},
+			},
+		}},
 		situation{"topics", Snapshot{
 			Mode:            config.EdgeMode,
 			UnmatchedTopics: []UnmatchedTopic{{"M0t/odrers", app}},

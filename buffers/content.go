@@ -304,7 +304,8 @@ func (c *Content) Compact() {
 }
 
 // CompactLast copies the last bytes of a message in pieces, which nobody reads yet,
-// together if they keep far more memory alive than they need.
+// into a smaller Chunk if they keep far more memory alive than they need. The pieces stay apart, because each is known to fit
+// into one frame.
 func (c *Content) CompactLast() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -320,13 +321,13 @@ func (c *Content) CompactLast() {
 		return
 	}
 	own, used := GetChunk(pinned.holder, n), 0
-	for _, p := range c.pieces[at:] {
+	own.Retain(int32(len(c.pieces) - at - 1))
+	for i := at; i < len(c.pieces); i++ {
+		p, from := &c.pieces[i], used
 		used += copy(own.b[used:], p.s.Bytes())
 		p.s.Release()
+		p.s = own.Slice(from, used)
 	}
-	clear(c.pieces[at+1:])
-	c.pieces[at].s = own.Slice(0, n)
-	c.pieces = c.pieces[:at+1]
 }
 
 // lastChunkAt returns the index from which all pieces are in one Chunk. The caller holds c.mu.

@@ -8,11 +8,16 @@ import "sync/atomic"
 // The budget is half of the pool's limit, less the memory that the process uses outside the pool. The other half is left for the
 // holders' shares, and the budget never includes the spare memory. One holder can take two thirds of the budget, and one group of
 // holders four fifths.
+//
+// A full budget leaves the holders small shares. That is the operator's choice only where wholeBytes is set, so other addresses
+// gather a message that is large for the pool only while less than two fifths of the budget are in use.
 
 const (
 	// A holder, or a group, may have this many times the budget that remains.
 	holderGatherFactor = 2
 	groupGatherFactor  = 4
+	// A message is large for a pool if it exceeds this fraction of the limit, which is a 64th of the router's memoryLimit.
+	largeMessageDivisor = 40
 	// gatherWithoutLimit is the budget in bytes of a pool without a limit.
 	gatherWithoutLimit = 2 << 30
 )
@@ -60,15 +65,33 @@ func (h *Holder) GatherRoom() int64 {
 		return gatherWithoutLimit
 	}
 	p := h.pool.orProcess()
-	remaining := gatherWithoutLimit - p.gathered.total.Load()
+	remaining := p.gatherLimit() - p.gathered.total.Load()
 	if p.Limit() != 0 {
-		remaining = min(p.Limit()/2-p.rest.Load()-p.gathered.total.Load(), p.Available())
+		remaining = min(remaining, p.Available())
 	}
 	room := (holderGatherFactor*remaining - h.gathered.Load()) / (holderGatherFactor + 1)
 	if h.group != "" {
 		room = min(room, (groupGatherFactor*remaining-p.gathered.ofGroup(h.group))/(groupGatherFactor+1))
 	}
 	return room
+}
+
+// DefaultGatherRoom is GatherRoom for a message of the given size to an address that does not set wholeBytes.
+func (h *Holder) DefaultGatherRoom(size int64) int64 {
+	room := h.GatherRoom()
+	p := h.Pool().orProcess()
+	if h == nil || p.Limit() == 0 || size <= p.Limit()/largeMessageDivisor {
+		return room
+	}
+	return min(room, p.gatherLimit()/5*2-p.gathered.total.Load())
+}
+
+// gatherLimit returns the size of the budget for gathered messages.
+func (p *Pool) gatherLimit() int64 {
+	if p.Limit() == 0 {
+		return gatherWithoutLimit
+	}
+	return p.Limit()/2 - p.rest.Load()
 }
 
 // countGathered moves n bytes from the holder's share to the budget for gathered messages, or back if n is negative.

@@ -22,6 +22,7 @@ type StreamWait struct {
 	At    Address // the address at which the message waits; nil if it has not been forwarded
 	Link  *Sender // the outgoing link on which it waits; nil if there is none, or there are several
 	Since int64   // clock.Now when it last made progress; 0 if that is not known
+	Whole bool    // wholeBytes keeps it from its receivers until it is complete
 }
 
 // A streamCause is a reason why an incomplete message waits. If several apply, the highest value is reported, because it
@@ -101,7 +102,8 @@ func (r *Receiver) streamWait() StreamWait {
 			o.raise(r.obstacleOf(b))
 		}
 	}
-	return StreamWait{Cause: streamCauseNames[o.cause], At: o.at, Link: o.link, Since: m.grewAt}
+	_, whole := r.gatheringRule()
+	return StreamWait{Cause: streamCauseNames[o.cause], At: o.at, Link: o.link, Since: m.grewAt, Whole: whole}
 }
 
 // inputCause returns the reason why the arriving message waits, assuming that none of its parts has an obstacle.

@@ -47,7 +47,7 @@ func (r *Receiver) rejectIfSilent(rule GatherRule) {
 // crowdsOthersOut reports whether the gathered message keeps memory from other messages. There is no room for another message of
 // the permitted size, and either this one is a large part of the cause, or some message has had to be streamed since it last grew.
 func (r *Receiver) crowdsOthersOut(rule GatherRule) bool {
-	room := r.holder().GatherRoom()
+	room := r.wholeRoom(rule, rule.Bytes)
 	if room >= rule.Bytes {
 		return false
 	}

@@ -29,7 +29,7 @@ func TestTranscriptStalledMessage(t *testing.T) {
 	playScene(t, func(s *scene) {
 		s.run(`
 listener: [{host: 127.0.0.1, port: 5672, idleTimeoutSeconds: 0}]
-address: [{prefix: q, stallTimeoutSeconds: 3}]`)
+address: [{prefix: q, stallTimeoutSeconds: 3, wholeBytes: 0}]`)
 		slow, other, reader := s.client("slow", "5672"), s.client("other", "5672"), s.client("reader", "5672")
 		reader.receiveFrom("q", 10)
 		handle, message := slow.sendTo("q"), amqptest.Message(make([]byte, 400_000))

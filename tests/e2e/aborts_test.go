@@ -72,7 +72,8 @@ func TestAbort_NamesTheRemedy(t *testing.T) {
 		fallbacks    uint64
 		text, advice string
 	}{
-		"no setting": {"workQueue: yes", 0, 300_000, 0, "has no wholeBytes", "Set wholeBytes"},
+		"turned off": {"workQueue: yes\nwholeBytes: 0", 0, 300_000, 0, "has wholeBytes: 0", "Remove that setting"},
+		"default":    {"distribution: closest", 0, 5_000_000, 0, "larger than wholeBytes", "Raise wholeBytes"},
 		"too large":  {"workQueue: yes\nwholeBytes: 256Ki", 0, 400_000, 0, "larger than wholeBytes", "Raise wholeBytes"},
 		"topic":      {"distribution: topic\nwholeBytes: 256Ki", 0, 400_000, 0, "larger than wholeBytes", "Raise wholeBytes"},
 		"no memory":  {"workQueue: yes\nwholeBytes: 32Mi", 32 << 20, 8_000_000, 1, "despite wholeBytes", "Raise memoryLimit"},
@@ -89,6 +90,7 @@ func TestAbort_NamesTheRemedy(t *testing.T) {
 
 // Most libraries lose the credit of an aborted delivery. Qpid JMS has credit left, but settles nothing any more.
 func TestAbort_ReceiverStops(t *testing.T) {
+	bubble.StreamAll(t)
 	for name, c := range map[string]struct {
 		attributes string
 		credit     uint32
@@ -106,7 +108,7 @@ func TestAbort_ReceiverStops(t *testing.T) {
 			wait(40)
 			for range 10 {
 				wait(3)
-				wantStuck(t, r, "aborted delivery", "Set wholeBytes")
+				wantStuck(t, r, "aborted delivery", "Remove that setting")
 			}
 			if list := problems(r); slices.Contains(list, "failing-messages q") {
 				t.Errorf("the receiver is also blamed: %q", list)
@@ -117,12 +119,13 @@ func TestAbort_ReceiverStops(t *testing.T) {
 
 // Only the receiver's router counts the abort, and its problem explains the waiting at the other routers.
 func TestAbort_AcrossTheMesh(t *testing.T) {
+	bubble.StreamAll(t)
 	ways(t, withAddressQ(t, 0, "workQueue: yes"), func(n *network, from, to *bubble.Router) {
 		in := to.Receiver("in", "q", 1)
 		breakUpload(from, in, 300_000, peer.Transfer)
 		wait(45)
 		wantRootProblems(n, "after the abort", "stuck-receiver q [in]")
-		wantStuck(n.T, to, "aborted delivery", "Set wholeBytes")
+		wantStuck(n.T, to, "aborted delivery", "Remove that setting")
 		wantStreamCounts(n.T, to, 1, 0)
 		if from != to {
 			wantStreamCounts(n.T, from, 0, 0)
@@ -136,6 +139,7 @@ func TestAbort_AcrossTheMesh(t *testing.T) {
 }
 
 func TestAbort_IsNotBlamedWrongly(t *testing.T) {
+	bubble.StreamAll(t)
 	run := func(name, attributes string, test func(*testing.T, *bubble.Router, *peer.Peer)) {
 		t.Run(name, bubbles(func(t *testing.T) {
 			r := bubble.New(t, withAddressQ(t, 0, "workQueue: yes\n"+attributes))

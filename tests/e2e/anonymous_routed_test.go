@@ -176,6 +176,7 @@ func TestAnonymousRouted_Backpressure(t *testing.T) {
 
 // A message streams before it is complete, keeps its place among small ones, and may be aborted at any time.
 func TestAnonymousRouted_Streams(t *testing.T) {
+	bubble.StreamAll(t)
 	overAnonymousPaths(t, orders, func(t *testing.T, first, last *bubble.Router) {
 		b := newStoringBroker(last, false)
 		p := newRelayClient(first)

@@ -230,6 +230,7 @@ func TestAutoLink_LargeMessages(t *testing.T) {
 
 // An abort costs no other message, and the link only if the broker does not understand it.
 func TestAutoLink_Abort(t *testing.T) {
+	bubble.StreamAll(t)
 	withStrictBroker(t, func(t *testing.T, r refusalRig) {
 		sendNow(r.good, amqptest.Settled(0, 0), amqptest.Text("before"))
 		r.bad.Write(amqptest.With(amqptest.More(amqptest.Transfer(0, 0)), amqptest.Message(make([]byte, 1<<20))[:8]))

@@ -120,6 +120,7 @@ func TestBalance_CountsEachSubscription(t *testing.T) {
 
 // The sender hears of the lost stream, which outweighs the other outcome. That copy is delivered all the same.
 func TestBalance_CountsAcceptedBesideALostStream(t *testing.T) {
+	bubble.StreamAll(t)
 	balanceWays(t, "news.a", func(n *network, to *bubble.Router, sender func() *topicSender) {
 		accepting, failing := to.Receiver("wildcard", "news.#", 5), n.at("B").Receiver("shared", "$share/s/news.a", 5)
 		out := sender()

@@ -343,6 +343,7 @@ func TestEnvelopeInPieces(t *testing.T) {
 // §2.7.5: an aborted delivery is gone, also if its abort met it on its way back
 // to the address: it does not wait there until somebody has credit.
 func TestAbortedDeliveryDoesNotStay(t *testing.T) {
+	bubble.StreamAll(t)
 	for _, abortFirst := range []bool{true, false} {
 		for _, leaves := range []bool{true, false} {
 			t.Run(fmt.Sprintf("abort first=%v/receiver leaves=%v", abortFirst, leaves), func(t *testing.T) {
@@ -444,6 +445,7 @@ func (w *raw) transfers(t *testing.T, f func(*frames.Transfer, []byte)) {
 
 // Aborts that race with the return of what they abort.
 func TestAbortRacesWithReturn(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		const rounds, each = 30, 100
 		r := bubble.New(t, bubble.Options{

@@ -21,6 +21,7 @@ var early = config.Limits{UnboundBytes: 1}
 // §2.7.5: the payload of an aborting frame is ignored, the delivery is
 // discarded, and delivery-count and credit advance as for a normal delivery.
 func TestAbortedDeliveryIsDiscarded(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Limits: early})
 		in := r.Receiver("in", "q", 10)
@@ -47,6 +48,7 @@ func TestAbortedDeliveryIsDiscarded(t *testing.T) {
 
 // Aborted before anybody could take it: nothing is sent, and nothing waits.
 func TestDeliveryAbortedWhileItWaits(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Limits: config.Limits{LinkCapacity: 1}})
 		in := r.Receiver("in", "q", 0)
@@ -70,6 +72,7 @@ func TestDeliveryAbortedWhileItWaits(t *testing.T) {
 
 // The sender's connection is lost in the middle of a message.
 func TestLostSenderAbortsItsCopies(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Limits: early})
 		in := r.Receiver("in", "q", 10)
@@ -87,6 +90,7 @@ func TestLostSenderAbortsItsCopies(t *testing.T) {
 // A delivery of an unknown format may begin with an empty frame; if it is
 // aborted then, no other delivery is harmed.
 func TestAbortBeforeTheFirstByte(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{})
 		in := r.Receiver("in", "q", 10)
@@ -210,6 +214,7 @@ func mismatch(f Frame, field string) bool { return !bytes.Contains([]byte(f.Text
 
 // A receiver's own max-message-size holds for what it is sent.
 func TestMaxMessageSizeOfAReceiver(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Limits: early})
 		in := r.Connect("in")
@@ -350,6 +355,7 @@ func TestDeliveryTagsOfAnyLength(t *testing.T) {
 
 // §2.7.5: settled and state may come with any frame of a delivery.
 func TestSettledOnAContinuation(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Limits: early})
 		in := r.Receiver("in", "q", 10)
@@ -374,6 +380,7 @@ func TestSettledOnAContinuation(t *testing.T) {
 // §2.7.6: a receiver may settle before all has arrived. The rest is not sent to
 // it, and taken from the sender.
 func TestReceiverSettlesEarly(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Limits: early})
 		in := r.Receiver("in", "q", 10)

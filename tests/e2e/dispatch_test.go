@@ -80,6 +80,7 @@ func TestDispatch_LargeMessagesInOneSession(t *testing.T) {
 // There is a bound to what waits. Above it, messages that wait are released, so that others
 // can end.
 func TestDispatch_TooLargeMessagesInOneSession(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		if got := inTurns(t, 5, 3_000_000); got["accepted"] == 0 || got["released"] == 0 || got["accepted"]+got["released"] != 5 {
 			t.Errorf("outcomes: %v", got)
@@ -167,6 +168,7 @@ func TestDispatch_SettledMessagesStaySettled(t *testing.T) {
 // A large message may be settled by its last transfer, or behind that. Receivers may say nothing
 // to it then.
 func TestDispatch_LargeMessageThatItsSenderSettles(t *testing.T) {
+	bubble.StreamAll(t)
 	for _, behind := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			r := interior(t, bubble.Options{})

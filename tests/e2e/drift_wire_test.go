@@ -47,9 +47,9 @@ func TestDrift_ExchangesSettings(t *testing.T) {
 		offered()
 		p.want(`
 			offered
-			{"":{"d":"balanced"},"q/#":{"d":"closest","o":"priority=7"}} []
+			{"":{"d":"balanced","g":true},"q/#":{"d":"closest","o":"priority=7"}} []
 			offered
-			{"":{"d":"balanced"},"q/#":{"d":"multicast","o":"priority=7"}} []`)
+			{"":{"d":"balanced","g":true},"q/#":{"d":"multicast","o":"priority=7"}} []`)
 
 		edge.Write(peer.Sending("rules", 0, "$sluice.rules"))
 		edge.Until("rules are welcome", "flow handle=0")

@@ -323,6 +323,7 @@ func TestEdge_ClosestStaysHere(t *testing.T) {
 
 // A stream that its receiver does not take stops nothing else on an uplink.
 func TestEdge_StuckStream(t *testing.T) {
+	bubble.StreamAll(t)
 	ways(t, bubble.Options{}, func(n *network, from, to *bubble.Router) {
 		stuck := to.Connect("stuck")
 		stuck.Attach(Receiving("stuck", 0, "slow"))

@@ -131,6 +131,7 @@ func TestExchange_OwnReceiverLeaves(t *testing.T) {
 
 // A message that is still arriving when it is forwarded arrives complete everywhere.
 func TestExchange_Stream(t *testing.T) {
+	bubble.StreamAll(t)
 	for _, aborted := range []bool{false, true} {
 		t.Run(fmt.Sprint(aborted), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -24,6 +24,7 @@ const fanOutStallTimeout = 2 * time.Second
 // newFanOutNet returns two routers 20 ms apart, or edge routers of these. "t" is a topic and "all" multicast.
 // Nothing is aborted on "t/big".
 func newFanOutNet(t *testing.T, shape string) *filterNet {
+	bubble.StreamAll(t)
 	o := bubble.Options{Limits: config.Limits{SessionBytes: 256 << 10}, Addresses: []config.Address{
 		{Prefix: "t", Distribution: config.Topic, StallTimeout: fanOutStallTimeout},
 		{Prefix: "t/big", Distribution: config.Topic, StallTimeout: -1}, // never; 0 would get the default
@@ -465,6 +466,7 @@ func TestFanOut_PendingBranchesTakeAWholeMessage(t *testing.T) {
 // Without stream links the second branch of a message keeps all of it, so its size is limited.
 func TestFanOut_NeighbourWithoutStreamLinks(t *testing.T) {
 	slow.Matrix(t, 3)
+	bubble.StreamAll(t)
 	for _, c := range []struct {
 		branches int
 		size     int64

@@ -236,6 +236,7 @@ func TestFilterCost_RunsKeepTheirOrder(t *testing.T) {
 
 // A stream that is aborted while it waits for filters reaches nobody, and holds nothing.
 func TestFilterCost_AbortInTheBacklog(t *testing.T) {
+	bubble.StreamAll(t)
 	inCostlyNets(t, 0, func(t *testing.T, n *filterNet, c costlyCase) {
 		logs := n.subscribeCostly(n.session(n.last), c, 0, 10)
 		wait(1)

@@ -295,6 +295,7 @@ func TestFilter_ReplyAfterManyUnmatched(t *testing.T) {
 
 // The properties arrive in pieces, at routers that forward streams at once.
 func TestFilter_StreamWaitsForItsProperties(t *testing.T) {
+	bubble.StreamAll(t)
 	for _, shape := range []string{"one", "three", "edges"} {
 		synctest.Test(t, func(t *testing.T) {
 			n := newFilterNet(t, shape, config.Limits{UnboundBytes: 1, MaxFrameSize: 512})

@@ -12,6 +12,7 @@ import (
 )
 
 func TestJobTooLarge_NamesTheRemedy(t *testing.T) {
+	bubble.StreamAll(t)
 	bubbles(func(t *testing.T) {
 		o := withAddressQ(t, 32<<20, "workQueue: yes")
 		o.LogLevels = logging.AtLeast(logging.Warning)

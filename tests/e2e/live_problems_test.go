@@ -83,6 +83,7 @@ func TestLive_WaitsForAnotherRouter(t *testing.T) {
 }
 
 func TestLive_WaitsForTheRestOfAMessage(t *testing.T) {
+	bubble.StreamAll(t)
 	wantLiveWaits(t, func(t *testing.T) *bubble.Router {
 		r := bubble.New(t, bubble.Options{PipeBytes: 1 << 20})
 		r.Receiver("in", "q", 10)
@@ -96,6 +97,7 @@ func TestLive_WaitsForTheRestOfAMessage(t *testing.T) {
 }
 
 func TestLive_StreamWaitsForItsReceiver(t *testing.T) {
+	bubble.StreamAll(t)
 	wantLiveWaits(t, func(t *testing.T) *bubble.Router {
 		r := bubble.New(t, bubble.Options{PipeBytes: 16 << 10})
 		r.Receiver("deaf", "q", 10)

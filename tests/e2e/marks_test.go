@@ -17,6 +17,7 @@ import (
 // Stage three: at the high mark a sender link holds off those that feed it, and
 // at the low mark it lets them go, not before.
 func TestHoldoffFromHighToLowMark(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		const high, low, frame = 1 << 20, 1 << 19, 16000
 		r := bubble.New(t, bubble.Options{Limits: config.Limits{OutgoingHigh: high, OutgoingLow: low, LinkBytes: 4 << 20}, PipeBytes: 4096})
@@ -77,6 +78,7 @@ func TestHoldoffFromHighToLowMark(t *testing.T) {
 // A message of any size to a receiver that has stopped reading costs what the
 // stages allow and no more.
 func TestStoppedReceiverCostsBoundedMemory(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		const window = 8 * (16 << 10)
 		r := bubble.New(t, bubble.Options{PipeBytes: 4096, Limits: config.Limits{SessionBytes: window}})
@@ -636,6 +638,7 @@ func TestTurnsAfterReceiversLeave(t *testing.T) {
 // and fills the link. That must not hold off the rest of the first, without
 // which nothing would ever be written again.
 func TestTwoStreamsToOneReceiver(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Limits: early})
 		in := r.Receiver("in", "q", 10)

@@ -13,6 +13,7 @@ import (
 // Streams to a receiver that takes nothing wait where they came in, and arrive when
 // it takes them.
 func TestMesh_StreamsWaitForCredit(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := bubble.NewMesh(t, bubble.Options{}, "A", "B").Line()
 		in := m.Router("B").Receiver("in", "q", 0)

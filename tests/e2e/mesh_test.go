@@ -185,6 +185,7 @@ func TestMesh_StoppedReceiverCostsItsSendersCredit(t *testing.T) {
 // A stream that its receiver does not take stops nothing else between the same
 // two routers.
 func TestMesh_StuckStream(t *testing.T) {
+	bubble.StreamAll(t)
 	hops(t, bubble.Options{}, func(m *bubble.Mesh, first, last *bubble.Router) {
 		stuck := last.Connect("stuck")
 		stuck.Attach(Receiving("stuck", 0, "slow"))

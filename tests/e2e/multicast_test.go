@@ -155,6 +155,7 @@ func TestMulticastPatience(t *testing.T) {
 // One stream to three receivers: each gets it whole at its own pace; one leaves
 // in the middle, one settles in the middle.
 func TestMulticastStream(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Limits: early, Addresses: multicast})
 		stays := r.Receiver("stays", "q", 1)
@@ -197,6 +198,7 @@ func TestMulticastStream(t *testing.T) {
 
 // An aborted stream aborts every copy that was begun.
 func TestMulticastAbort(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Limits: early, Addresses: multicast})
 		a := r.Receiver("a", "q", 5)
@@ -279,6 +281,7 @@ func TestMulticastCreditTakenBack(t *testing.T) {
 // A message has come to its end at one receiver while that is over its mark: its
 // sender is not held off by it any longer.
 func TestMulticastHoldEndsWithTheCopy(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Addresses: multicast})
 		a := r.Receiver("a", "q", 10)

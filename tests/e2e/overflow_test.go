@@ -43,6 +43,7 @@ func fillWindow(p *peer.Peer, channel uint16, first *frames.Transfer, overflow i
 
 // overflowRouter has a receiver without credit on "stopped", and one with credit on "free".
 func overflowRouter(t *testing.T) (r *bubble.Router, stopped, free *peer.Peer) {
+	bubble.StreamAll(t)
 	r = bubble.New(t, bubble.Options{Limits: config.Limits{SessionBytes: overflowWindow}, LinkRoutes: orders})
 	return r, r.Receiver("stopped", "stopped", 0), r.Receiver("free", "free", 10)
 }
@@ -112,6 +113,7 @@ func TestOverflow_HoldsAFirstCredit(t *testing.T) {
 }
 
 func TestOverflow_StaysWithinTheQuota(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{MemoryLimit: 150 << 20, Limits: config.Limits{SessionBytes: overflowWindow}})
 		r.Inside().StuckAfter(time.Second)
@@ -134,6 +136,7 @@ func TestOverflow_StaysWithinTheQuota(t *testing.T) {
 
 // A stalled stream of a nearby client costs about the budget of a link.
 func TestStalledStreamOfANearbyClient(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Configure: func(c *config.Config) {
 			c.Listeners[0].Limits = loadConfig(t, "listener {\nhost: localhost\n}\n").Listeners[0].Limits

@@ -39,6 +39,7 @@ func TestSmallMessageIsForwardedWhenItIsComplete(t *testing.T) {
 // A receiver that is in the middle of a large message whose sender takes its time is
 // the last to get others.
 func TestPartialMessageHoldsUpNobodyBesideAnIdleReceiver(t *testing.T) {
+	bubble.StreamAll(t)
 	for _, d := range []config.Distribution{config.Balanced, config.Closest} {
 		t.Run(string(d), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -26,6 +26,7 @@ func dispatch(t *testing.T, r *bubble.Router) *Peer {
 // Qpid Dispatch takes the outcome of a message of which it
 // has not sent all, and forgets the settlement: it gets that behind the end.
 func TestSettleLate(t *testing.T) {
+	bubble.StreamAll(t)
 	for name, end := range map[string]any{"sent": With(Next(0), []byte("end")), "aborted": Abort(0)} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -54,6 +55,7 @@ func TestSettleLate(t *testing.T) {
 
 // The peer may settle first, or leave, before the message ends.
 func TestSettleLate_SenderIsFaster(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := interior(t, bubble.Options{Limits: early})
 		in := r.Receiver("in", "q", 10)

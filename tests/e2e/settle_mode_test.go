@@ -14,6 +14,7 @@ import (
 
 // A client hears no outcome before its last transfer, because go-amqp would miss it.
 func TestEarlyOutcomeWaitsForTheLastFrame(t *testing.T) {
+	bubble.StreamAll(t)
 	settles := func(s messaging.DeliveryState) []any { return []any{peer.Settle(0, s)} }
 	unsettled := peer.Disposition(amqp.RoleReceiver, 0, 0, false, messaging.Accepted)
 	for _, c := range []struct {

@@ -51,7 +51,7 @@ func skipInMessage(t *testing.T, memoryLimit int64, attributes string, size int,
 
 func TestSkipped_GetsTheRestOfACompleteMessage(t *testing.T) {
 	for _, distribution := range []string{"multicast", "topic"} {
-		for size, whole := range map[int]string{50_000: "", 300_000: "wholeBytes: 8Mi", 3_000_000: "wholeBytes: 8Mi"} {
+		for size, whole := range map[int]string{50_000: "wholeBytes: 0", 300_000: "wholeBytes: 8Mi", 3_000_000: "wholeBytes: 8Mi"} {
 			t.Run(fmt.Sprint(distribution, "/", size), bubbles(func(t *testing.T) {
 				s := skipInMessage(t, 128<<20, "distribution: "+distribution+"\n"+whole, size, peer.Transfer)
 				s.out.Until("the sender does not wait", "disposition first=0 settled ~state=accepted")
@@ -90,7 +90,7 @@ func TestSkipped_IsAbortedOtherwise(t *testing.T) {
 		whole string
 		size  int
 	}{
-		"incomplete":                   {"", 300_000},
+		"incomplete":                   {"wholeBytes: 0", 300_000},
 		"no room for the next message": {"wholeBytes: 8Mi", 3_000_000},
 	} {
 		t.Run(name, bubbles(func(t *testing.T) {

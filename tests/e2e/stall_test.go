@@ -13,6 +13,7 @@ type halfSent struct{ in, stalled, other *peer.Peer }
 
 // withHalfSent runs a test for anycast and multicast, with these attributes of the address.
 func withHalfSent(t *testing.T, attributes string, test func(halfSent)) {
+	bubble.StreamAll(t)
 	for _, distribution := range []string{"balanced", "multicast"} {
 		t.Run(distribution, bubbles(func(t *testing.T) {
 			file := loadConfig(t, "address {\nprefix: q\ndistribution: "+distribution+"\n"+attributes+"\n}\n")

@@ -24,6 +24,7 @@ var patientOptions = bubble.Options{Limits: config.Limits{SessionBytes: 256 << 1
 
 // newPatientNet returns routers A and B. Receivers count as stuck after ten seconds, so that wrong blame shows.
 func newPatientNet(t *testing.T) *filterNet {
+	bubble.StreamAll(t)
 	m := bubble.NewMesh(t, patientOptions, "A", "B")
 	m.SetRTT(20 * time.Millisecond)
 	m.Line()

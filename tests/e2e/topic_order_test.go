@@ -122,6 +122,7 @@ func TestTopic_OrderAfterCreditIsWithdrawn(t *testing.T) {
 // for a receiver that has begun the other. Only a race breaks the order, so the test takes many rounds.
 func TestTopic_ConcurrentStreamsHaveOneOrder(t *testing.T) {
 	slow.Test(t)
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		const rounds = 60
 		n := topicRouterWith(t, 16) // so that no stream completes while it waits

@@ -240,6 +240,7 @@ func TestTopic_Outcomes(t *testing.T) {
 
 // An aborted stream ends at every subscription, whether it has begun there or waits.
 func TestTopic_AbortedStream(t *testing.T) {
+	bubble.StreamAll(t)
 	o := topicOptions
 	o.Limits.LinkBytes, o.Limits.UnboundBytes = 16<<10, 16<<10
 	onTopicPaths(t, o, func(p topicPath) {

@@ -97,6 +97,7 @@ const recallStreams = 5
 // newRecallNet returns the line E-A-M-B-F, whose ends are edge routers, and the link between its interior routers.
 // No stall timeout hides a deadlock. M has exchanges that copy x/N to the topic t/N and the closest address near.
 func newRecallNet(t *testing.T) (*filterNet, *bubble.Link) {
+	bubble.StreamAll(t)
 	o := bubble.Options{
 		Limits: config.Limits{SessionBytes: 256 << 10},
 		Addresses: []config.Address{

@@ -111,6 +111,7 @@ func TestTotalOrder_UnplacedStreamDelaysNobody(t *testing.T) {
 // A neighbour that freezes in the second round blocks later streams for the stall timeout at most.
 func TestTotalOrder_FrozenNeighbour(t *testing.T) {
 	slow.UnderRace(t)
+	bubble.StreamAll(t)
 	const rtt, timeout = 200 * time.Millisecond, 8 * time.Second
 	for _, root := range []string{"M", "B"} {
 		blocked := 0
@@ -150,6 +151,7 @@ func TestTotalOrder_FrozenNeighbour(t *testing.T) {
 
 // A message that is gathered takes no longer to several receivers than to one.
 func TestTotalOrder_NoRoundTripUpToTheLimit(t *testing.T) {
+	bubble.StreamAll(t)
 	const rtt = 300 * time.Millisecond
 	took := map[int]time.Duration{}
 	for _, receivers := range []int{1, 2} {
@@ -180,6 +182,7 @@ func sendFiles(out *rawclient.Sender, n int, size int64) {
 
 // The limit of gathering grows, so that the two rounds leave no long link idle.
 func TestTotalOrder_FillsLongLink(t *testing.T) {
+	bubble.StreamAll(t)
 	const bandwidth = 100_000_000
 	for _, c := range []struct {
 		size    int64
@@ -342,6 +345,7 @@ func TestTotalOrder_LastWorkerLeaves(t *testing.T) {
 // A stream that reaches an address twice does not wait for itself.
 func TestTotalOrder_ReachesAddressTwice(t *testing.T) {
 	slow.Matrix(t, 3)
+	bubble.StreamAll(t)
 	for _, exchanges := range [][]string{{"A"}, {"A", "B"}} {
 		t.Run(fmt.Sprint(exchanges), sampledBubbles(func(t *testing.T) {
 			plain, o := topicOptions, topicOptions
@@ -428,6 +432,7 @@ func TestTotalOrder_RecalledStreamKeepsItsPlace(t *testing.T) {
 
 // A stream keeps its number if the network stalls just when GO is due, and a worker elsewhere is free.
 func TestTotalOrder_RecallDoesNotReplaceGo(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		m, link := bubble.NewMesh(t, topicOptions, "A", "B"), &bubble.Link{RTT: 200 * time.Millisecond, SocketBytes: 64 << 10}
 		m.SetLink(link)

@@ -61,6 +61,7 @@ func TestTransferFieldsAtEverySize(t *testing.T) {
 // A streamed message shares its link with other addresses, so its address has to travel in an annotation. Only interior routers
 // put one in front of a message of another format.
 func TestStreamOfAnotherFormat(t *testing.T) {
+	bubble.StreamAll(t)
 	send := func(n *network, from, to *bubble.Router) (out, in *amqptest.Peer) {
 		in = to.Receiver("in", "q", 10)
 		n.Soon()

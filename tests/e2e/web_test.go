@@ -386,7 +386,7 @@ func TestWebSocketStoppedReceiver(t *testing.T) {
 			last, same = n, 0
 		}
 	}
-	const bound = 1<<20 + 512<<10 + 16<<10 + 128<<10 + 4*256<<10 + 512<<10 // the last is for WebSocket framing
+	const bound = 1<<20 + 4<<20 + 512<<10 + 16<<10 + 128<<10 + 4*256<<10 + 512<<10 // the last is for WebSocket framing
 	if last > bound {
 		t.Errorf("%d bytes of buffers, the formula allows %d", last, bound)
 	}

@@ -44,6 +44,7 @@ func TestUnsettledDeliveryDoesNotFillWindows(t *testing.T) {
 // Frames for a receiver that has stopped leave less room in the window, and the other links
 // of the session go on in the rest.
 func TestWindow_OthersGoOnInTheRest(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{PipeBytes: 4096, Limits: config.Limits{SessionBytes: 8 * (16 << 10)}})
 		r.Receiver("in", "held", 10)
@@ -325,6 +326,7 @@ func TestWindowBoundsWhatWaits(t *testing.T) {
 }
 
 func TestTransferBeyondTheWindowEndsTheSession(t *testing.T) {
+	bubble.StreamAll(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{
 			Limits: config.Limits{MaxFrameSize: 512, SessionBytes: 16 * 512, UnboundBytes: 100},

@@ -5,11 +5,13 @@ import (
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/tests/harness/bubble"
 )
 
 // Small messages follow a large one on its link to the interior router. If a plain receiver of an implicit topic releases
 // them, the edge router must not take that for a return, and publish them again.
 func TestReleaseBehindStreamIsNotPublishedAgain(t *testing.T) {
+	bubble.StreamAll(t)
 	p := path{name: "E-A", routers: []string{"E", "A"}, configure: withSmallBudgets}
 	executeWithoutLedger(t, cell{path: p, size: small, rtt: 300 * time.Millisecond}, func(r *run) {
 		f := fixture{addressKind: addressKind{target: bulletin}}

@@ -349,9 +349,9 @@ func (m *mixed) checkIdle() {
 }
 
 // checkAborts checks that no receiver has had an abort if the routers could gather every message. They may still abort a message
-// when they skip a slow receiver, and they do not gather on link routes or at dynamic addresses.
+// when they skip a slow receiver, and they do not gather on link routes.
 func (m *mixed) checkAborts() {
-	if m.wholeLimit() != allWhole || m.memoryLimit || m.squeezed || m.patience || slices.Contains(m.kinds, linkRouteKind) {
+	if (m.wholeBytes && m.wholeLimit() != allWhole) || m.memoryLimit || m.squeezed || m.patience || slices.Contains(m.kinds, linkRouteKind) {
 		return
 	}
 	workers := slices.Clone(m.workers)
@@ -360,7 +360,7 @@ func (m *mixed) checkAborts() {
 	}
 	m.coverage["receivers with wholeBytes"] += len(workers)
 	for _, w := range workers {
-		if w.aborts > 0 && !w.source.Dynamic {
+		if w.aborts > 0 {
 			m.violation("abort despite wholeBytes", "%s has had %d", w.name, w.aborts)
 		}
 	}

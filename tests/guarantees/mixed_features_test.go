@@ -80,7 +80,7 @@ func (p *plan) features() []feature {
 		{"first-polls", &p.firstPolls, 33},
 		{"fed-topic", &p.fedTopic, 33},
 		{"large-frames", &p.largeFrames, 20},
-		{"whole-bytes", &p.wholeBytes, 33},
+		{"whole-bytes", &p.wholeBytes, 50},
 		{"uplink-faults", &p.uplinkFaults, 15},
 	}
 }

@@ -131,7 +131,7 @@ type plan struct {
 	suspends bool // see suspendAddresses
 
 	largeFrames    bool // the routers take frames of 64 KiB, as sites do
-	wholeBytes     bool // all addresses have that setting; see checkAborts
+	wholeBytes     bool // all addresses have that setting instead of the default; see checkAborts
 	uplinkFaults   bool // the line of an edge router drops packets, and its interior router stops
 	firstPolls     bool // new workers poll without waiting
 	fedTopic       bool // auto-links feed a topic and an exchange from brokers
@@ -253,18 +253,18 @@ func (p *plan) options(id string) bubble.Options {
 	if p.hasBroker() {
 		addDepot(&o, id)
 	}
-	for i := range o.Addresses {
-		o.Addresses[i].WholeBytes = p.wholeLimit()
+	if p.wholeBytes {
+		for i := range o.Addresses {
+			setWholeBytes(&o.Addresses[i], p.wholeLimit())
+		}
 	}
 	return o
 }
 
-// wholeLimit returns the value of wholeBytes. The lower one is below the size of some messages.
+// wholeLimit returns the value of wholeBytes, if the plan has that setting. The lower ones are below the size of some messages,
+// and the default is above all.
 func (p *plan) wholeLimit() int64 {
-	if !p.wholeBytes {
-		return 0
-	}
-	return pick(p.random("wholeBytes"), []int64{200 << 10, allWhole, allWhole})
+	return pick(p.random("wholeBytes"), []int64{0, 0, 200 << 10, allWhole})
 }
 
 const allWhole = 32 << 20

@@ -157,6 +157,7 @@ func TestOrderAmongWorkers(t *testing.T) {
 
 // An aborted message does not let later ones overtake those before it.
 func TestOrderAfterAbort(t *testing.T) {
+	bubble.StreamAll(t)
 	for _, p := range orderPaths {
 		p.configure = withAddressKinds(0)
 		t.Run(p.name, func(t *testing.T) {
@@ -220,6 +221,7 @@ func withStreamLinks(n int, stallTimeout time.Duration) cell {
 
 // Senders that never run out of small messages give their stream links up when others need them.
 func TestOrderWhenStreamLinksAreTaken(t *testing.T) {
+	bubble.StreamAll(t)
 	const links = 4
 	executeWithoutLedger(t, withStreamLinks(links, 20*time.Second), func(r *run) {
 		for i := range links + 1 {
@@ -255,6 +257,7 @@ func TestOrderWhenStreamLinksAreTaken(t *testing.T) {
 
 // A message that gets no stream link within the stall timeout is rejected, and the small ones behind it go on.
 func TestStreamWithoutLinkIsRejected(t *testing.T) {
+	bubble.StreamAll(t)
 	const links, stallTimeout = 4, 5 * time.Second
 	for _, bytes := range []int{streamed.bytes, 4 << 20} {
 		for _, address := range []string{orders, topic} {
@@ -295,6 +298,7 @@ func (r *run) occupyStreamLinks(n int) {
 
 // A pre-settled message that gets no stream link counts as one loss, at whichever router that happens.
 func TestStreamWithoutLinkIsCountedOnce(t *testing.T) {
+	bubble.StreamAll(t)
 	const links, stallTimeout = 4, 5 * time.Second
 	first := withStreamLinks(links, stallTimeout)
 	transit := first

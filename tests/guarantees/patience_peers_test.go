@@ -131,6 +131,7 @@ func TestReceiverThatSettlesSecondIsNotSkipped(t *testing.T) {
 
 // Streams reach all subscriptions in one order, whatever their priorities.
 func TestStreamsOfDifferentPriorityDoNotCross(t *testing.T) {
+	bubble.StreamAll(t)
 	for _, sources := range [][2]string{{"$share/a/" + event, "$share/b/" + event}, {events + "/#", event + "/#"}, {event, event}} {
 		f := fixture{addressKind: addressKind{name: "topic", target: event}}
 		t.Run(sources[0], func(t *testing.T) {
@@ -176,6 +177,7 @@ func TestSlowNetworkIsSkipped(t *testing.T) {
 // The patience of a shared subscription does not run while its worker is busy with a stream, wherever other messages wait.
 // It runs again afterwards.
 func TestWorkerBusyWithStreamIsNotSkipped(t *testing.T) {
+	bubble.StreamAll(t)
 	kind := addressKind{name: "shared", target: event, source: "$share/a/" + event}
 	for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}, {"E1", "A", "B", "E2"}} {
 		for _, ordered := range []bool{false, true} {
@@ -210,6 +212,7 @@ func TestWorkerBusyWithStreamIsNotSkipped(t *testing.T) {
 // A stream moves at the pace of its slowest subscriber. That is no fault of a thin network, and the router behind it is
 // not skipped.
 func TestSlowStreamDoesNotGetItsRouterSkipped(t *testing.T) {
+	bubble.StreamAll(t)
 	for _, routers := range [][]string{{"A", "B"}, {"A", "E"}, {"E", "A"}} {
 		f, line := fixture{addressKind: addressKind{name: "multicast", target: topic, source: topic}, bottleneck: slowSocket}, patientLine(routers...)
 		line.bandwidth = 50e6
@@ -234,6 +237,7 @@ func TestSlowStreamDoesNotGetItsRouterSkipped(t *testing.T) {
 
 // Only the stream itself may take any time. A receiver that crawls through the small messages before it is skipped.
 func TestSlowReceiverInFrontOfStreamIsSkipped(t *testing.T) {
+	bubble.StreamAll(t)
 	for _, source := range []string{event, events + "/#", "$share/a/" + event} {
 		for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}} {
 			f, c := fixture{addressKind: addressKind{name: "topic", target: event, source: source}, bottleneck: slowWindow}, cell{patientLine(routers...), small, false, 2 * time.Millisecond}

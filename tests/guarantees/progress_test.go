@@ -109,6 +109,7 @@ func TestFallbackReturnsToMulticast(t *testing.T) {
 
 // The second of two messages fills the session while it waits for the first, which therefore times out.
 func TestStreamsOfOneSessionDoNotWaitForEachOther(t *testing.T) {
+	bubble.StreamAll(t)
 	for _, address := range []string{jobs, topic} {
 		t.Run(address, func(t *testing.T) {
 			execute(t, cell{path: paths[0], size: size{"above the overflow", 40 << 20}}, func(r *run) {

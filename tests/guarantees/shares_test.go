@@ -65,6 +65,9 @@ func TestSharedSubscriptionKeeps(t *testing.T) {
 				continue
 			}
 			t.Run(s.name+"/"+p.name, func(t *testing.T) {
+				if strings.HasSuffix(s.name, "Stream") {
+					bubble.StreamAll(t)
+				}
 				executeWithoutLedger(t, cell{path: p, size: small, rtt: 30 * time.Millisecond}, func(r *run) {
 					s.run(&shareRun{r, r.worker(site{router: r.near.router}, event, 1000, 0)})
 				})

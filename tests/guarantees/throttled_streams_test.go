@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/tests/harness/bubble"
 )
 
 // onThrottledPaths runs a test between routers that are short of memory for each other.
@@ -24,6 +26,7 @@ func onThrottledPaths(t *testing.T, limit int64, test func(*fixture)) {
 // A stream that awaits its order does not use up what the next router allows an address. Two could otherwise each hold
 // what the other needs for its first round.
 func TestThrottled_WaitingStreamBlocksNobody(t *testing.T) {
+	bubble.StreamAll(t)
 	onThrottledPaths(t, 64<<20, func(f *fixture) {
 		subscriber := f.worker(f.far, "events/#", 100, 0)
 		gate := f.worker(f.near, "$share/gate/events/held", 1, 0)
@@ -51,6 +54,7 @@ func TestThrottled_WaitingStreamBlocksNobody(t *testing.T) {
 
 // A small message that follows a stream is collected, and so can be redelivered, as it is on the shared link.
 func TestThrottled_SmallMessageBehindStreamIsKept(t *testing.T) {
+	bubble.StreamAll(t)
 	onThrottledPaths(t, 4<<30, func(f *fixture) {
 		first := f.worker(f.far, billing, 2, 0)
 		f.sleep(propagation)

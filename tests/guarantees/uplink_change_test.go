@@ -21,7 +21,7 @@ func uplinkRing(presettled bool, wholeBytes int64) cell {
 		o.Limits.IdleTimeout = 0
 		for i := range o.Addresses {
 			o.Addresses[i].WaitingHighBytes, o.Addresses[i].WaitingLowBytes = 8<<20, 4<<20
-			o.Addresses[i].WholeBytes = wholeBytes
+			setWholeBytes(&o.Addresses[i], wholeBytes)
 		}
 	}
 	return c

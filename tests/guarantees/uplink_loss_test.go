@@ -66,6 +66,7 @@ func (f *fixture) loseUplink(bodyBytes int, sibling bool) {
 
 // A stream that expires on its way up is not accepted, although a subscriber at the edge router has got it.
 func TestShareAtEdgeReportsExpiredStreams(t *testing.T) {
+	bubble.StreamAll(t)
 	p := path{name: "edge-up", routers: []string{"E", "A"}, configure: withAddressKinds(0)}
 	executeWithoutLedger(t, cell{path: p, size: small, rtt: 300 * time.Millisecond}, func(r *run) {
 		f := fixture{addressKind: addressKind{target: event}}
@@ -168,6 +169,7 @@ func withSmallBudgets(o *bubble.Options) {
 
 // The loss of a small message that was streamed to its worker is reported like that of a large one.
 func TestShareReportsLossOfSmallStream(t *testing.T) {
+	bubble.StreamAll(t)
 	for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}, {"E", "A"}} {
 		p := path{name: strings.Join(routers, "-"), routers: routers, configure: withSmallBudgets}
 		t.Run(p.name, func(t *testing.T) {

@@ -230,6 +230,7 @@ func TestAnonymousAtEdgeFillsLongLink(t *testing.T) {
 
 // The sender's router keeps a stream in case it comes back, but not once an exchange has it: that would use up the sender's quota.
 func TestStreamToRemoteExchangeUnderMemoryLimit(t *testing.T) {
+	bubble.StreamAll(t)
 	for _, routers := range [][]string{{"E", "A"}, {"A", "B"}, {"A", "E"}} {
 		t.Run(fmt.Sprint(routers), func(t *testing.T) {
 			p := path{routers: routers, exchangeAt: routers[1], configure: func(o *bubble.Options) {

@@ -22,9 +22,15 @@ func withWholeBytes(configure func(*bubble.Options), bytes int64) func(*bubble.O
 	return func(o *bubble.Options) {
 		configure(o)
 		for i := range o.Addresses {
-			o.Addresses[i].WholeBytes = bytes
+			setWholeBytes(&o.Addresses[i], bytes)
 		}
 	}
+}
+
+// setWholeBytes has the effect of the setting in a file, where 0 turns gathering off.
+func setWholeBytes(a *config.Address, bytes int64) {
+	a.WholeBytes = bytes
+	a.StreamAll = bytes == 0
 }
 
 // wholeLine is a queueLine whose addresses have wholeBytes. The memory limit may be 0.
@@ -97,7 +103,7 @@ func TestWhole_LaterRoutersGatherToo(t *testing.T) {
 					whole(o)
 					for i, a := range o.Addresses {
 						if a.Prefix != source {
-							o.Addresses[i].WholeBytes = 0
+							setWholeBytes(&o.Addresses[i], 0)
 						}
 					}
 				}
@@ -264,7 +270,7 @@ func TestWhole_SmallSilentMessageStaysUntilMemoryIsNeeded(t *testing.T) {
 	}
 }
 
-// More uploads than the memory holds finish within it, with and without the setting.
+// More uploads than the memory holds finish within it, whether they are gathered or streamed.
 func TestWhole_ManyUploadsUnderASmallLimit(t *testing.T) {
 	const uploads, limit = 30, 16 << 20
 	for _, line := range []string{"A", "E1-A-E2"} {

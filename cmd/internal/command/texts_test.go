@@ -21,7 +21,6 @@ import (
 
 func TestAddressSectionsInOneLine(t *testing.T) {
 	const queue = "balanced, a work queue, "
-	const streamed = ", a large job is streamed and may get only one attempt (no wholeBytes)"
 	var sections []config.Address
 	var want []string
 	for _, c := range []struct {
@@ -33,14 +32,15 @@ func TestAddressSectionsInOneLine(t *testing.T) {
 		{"broker", config.Address{EgressPhase: 1, Fallback: true}, "balanced, through a waypoint, with a fallback address"},
 		{"strict", config.Address{Redeliver: true, WithoutReceiver: "release", UnsettledTimeout: time.Minute, MulticastPatience: 2100 * time.Millisecond},
 			"balanced, redeliver, messages are released without a receiver, receivers must settle within 1m0s, a slow receiver holds up others for at most 2s"},
-		{"jobs", config.Address{WorkQueue: true, Retry: time.Minute, DeadLetterAddress: "failed"}, queue + `a failing job is tried for 1m0s and then goes to "failed"` + streamed},
+		{"jobs", config.Address{WorkQueue: true, Retry: time.Minute, DeadLetterAddress: "failed"}, queue + `a failing job is tried for 1m0s and then goes to "failed"`},
 		{"failed", config.Address{WorkQueue: true, WholeBytes: 32 << 20}, queue + "dead letters are kept until a reader accepts or rejects them, " +
 			"jobs up to 32Mi arrive whole if memory allows (others may get only one attempt)"},
 		{"whole", config.Address{WholeBytes: 1 << 20}, "balanced, messages up to 1Mi arrive whole if memory allows"},
+		{"live", config.Address{StreamAll: true}, "balanced, large messages are streamed"},
 		{"single", config.Address{SingleActive: true}, "balanced, a work queue with a single active receiver, " +
-			"a failing job is tried for 5m0s and then is rejected (no deadLetterAddress) or kept for more attempts if nobody would resend it" + streamed},
+			"a failing job is tried for 5m0s and then is rejected (no deadLetterAddress) or kept for more attempts if nobody would resend it"},
 		{"early", config.Address{WorkQueue: true, Retry: time.Second, AcceptWhen: "queued"}, queue +
-			"a failing job is tried for 1s and then is dropped (no deadLetterAddress), a job that is not durable is accepted when it is in memory" + streamed},
+			"a failing job is tried for 1s and then is dropped (no deadLetterAddress), a job that is not durable is accepted when it is in memory"},
 	} {
 		match, err := address.ParsePattern(c.name)
 		if err != nil {

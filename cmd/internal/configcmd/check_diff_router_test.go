@@ -188,6 +188,40 @@ func TestDiffOfAnOmittedDistribution(t *testing.T) {
 	}
 }
 
+// Sluice 0.8 reports wholeBytes: 0 whether or not its file has the setting.
+func TestDiffOfAnOmittedWholeBytes(t *testing.T) {
+	for _, c := range []struct {
+		setting string
+		running []any // wholeBytes, and the two attributes for omissions if the router has them
+		changes int
+	}{
+		{"", []any{0}, 0},
+		{"wholeBytes: 0", []any{0}, 0},
+		{"", []any{4 << 20}, 1},
+		{"wholeBytes: 4Mi", []any{0}, 1},
+		{"", []any{4 << 20, true, true}, 0},
+		{"wholeBytes: 0", []any{0, false, true}, 0},
+		{"wholeBytes: 0", []any{4 << 20, true, true}, 1},
+		{"wholeBytes: 4Mi", []any{4 << 20, true, true}, 1},
+		{"", []any{0, false, true}, 1},
+	} {
+		t.Run(fmt.Sprint(c.setting, c.running), func(t *testing.T) {
+			row := append([]any{"2", "a", int64(c.running[0].(int))}, c.running[1:]...)
+			attributes := []string{"identity", "prefix", "wholeBytes", "wholeBytesOmitted", "distributionOmitted"}
+			agents := dispatchRouter(t, map[string]*agenttest.Table{
+				"router":                {Attributes: []string{"identity", "id"}, Rows: [][]any{{"1", "R"}}},
+				"router.config.address": {Attributes: attributes[:len(row)], Rows: [][]any{row}},
+			})
+			file, _ := load(t, "router: {id: R}\naddress: {prefix: a, "+c.setting+"}")
+			running, _, _, err := runningConfig(t.Context(), agents, file)
+			must(t, err)
+			if changes := config.Changes(running, file); len(changes) != c.changes {
+				t.Errorf("changes %v, want %d", changes, c.changes)
+			}
+		})
+	}
+}
+
 // The router reports the defaults that it has chosen for a listener, which are no change.
 func TestDiffOfClientDefaults(t *testing.T) {
 	home.New(t)

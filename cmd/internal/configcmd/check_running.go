@@ -68,6 +68,7 @@ func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (
 func adoptOmissions(running, cfg *config.Config) {
 	inCommon(running.Addresses, cfg.Addresses, func(a *config.Address) string { return a.Match.String() }, func(old, now *config.Address) {
 		old.DistributionOmitted = old.Distribution == config.Balanced && now.DistributionOmitted
+		old.StreamAll = old.WholeBytes == 0 && now.StreamAll
 	})
 	inCommon(running.Listeners, cfg.Listeners, (*config.Listener).Key, func(old, now *config.Listener) {
 		old.MaxFrameSizeOmitted = old.MaxFrameSize == config.DefaultFrameSize && now.MaxFrameSizeOmitted
@@ -97,11 +98,10 @@ func settings(e *schema.Entity, names []string, row []any) map[string]any {
 			given[name] = v
 		}
 	}
-	if i := slices.Index(names, "distributionOmitted"); i >= 0 && i < len(row) && row[i] == true {
-		delete(given, "distribution")
-	}
-	if i := slices.Index(names, "maxFrameSizeOmitted"); i >= 0 && i < len(row) && row[i] == true {
-		delete(given, "maxFrameSize")
+	for _, name := range []string{"distribution", "maxFrameSize", "wholeBytes"} {
+		if i := slices.Index(names, name+"Omitted"); i >= 0 && i < len(row) && row[i] == true {
+			delete(given, name)
+		}
 	}
 	return given
 }

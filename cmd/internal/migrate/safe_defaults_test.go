@@ -124,9 +124,22 @@ func TestUpgradeReport(t *testing.T) {
 		"oauthProvider: {name: p, issuer: 'https://idp', audiences: a, groupsClaim: groups}\nlistener: {host: localhost, oauthProvider: p}\n" +
 			"policy: {enableVhostPolicy: yes}\nvhost: [" + with(tenant, "a") + ", " + with(tenant, "b") + "]": `error: a login that names the group "staff"`,
 	} {
-		p := upgrade(t, "old.yaml", strings.ReplaceAll(text, "listener: {", "listener: {idleTimeoutSeconds: 16, "))
+		p := upgrade(t, "old.yaml", strings.ReplaceAll(text, "listener: {", "listener: {idleTimeoutSeconds: 16, ")+"\naddress: {pattern: '#', wholeBytes: 0}")
 		if got := strings.Join(append(p.Notice, p.Blockers...), "\n") + p.Mistakes.Error(); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s\ngot %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestUpgradeReportsGathering(t *testing.T) {
+	const all = "{pattern: '#', wholeBytes: 0}"
+	for sections, want := range map[string]bool{
+		"": true, "{prefix: a, wholeBytes: 0}": true, all + ", {prefix: a}": true,
+		all: false, all + ", {prefix: a, wholeBytes: 1Mi}": false,
+	} {
+		p := upgrade(t, "old.yaml", "listener: {host: localhost}\naddress: ["+sections+"]")
+		if got := strings.Contains(strings.Join(p.Notice, "\n"), "set wholeBytes: 0"); got != want || p.Config == nil {
+			t.Errorf("%q: the report has %q; %v", sections, p.Notice, p.Mistakes)
 		}
 	}
 }

@@ -21,7 +21,7 @@ listener:
   - {host: 127.0.0.1, port: 0, role: inter-router}
   - {host: 127.0.0.1, port: 0, http: true}
 address:
-  - {prefix: orders, workQueue: true, wholeBytes: 32Mi}
+  - {prefix: orders, workQueue: true}
 `
 
 // A mesh is the running routers, by ID.

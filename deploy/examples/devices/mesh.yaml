@@ -1,7 +1,6 @@
 address:
   # Every subscriber gets each reading. One that holds up the devices for 5 s is skipped.
-  # With wholeBytes, a device that loses its connection halfway through a message does not disturb the subscribers.
-  - {prefix: telemetry, distribution: topic, multicastPatienceSeconds: 5, wholeBytes: 32Mi}
+  - {prefix: telemetry, distribution: topic, multicastPatienceSeconds: 5}
 policy: {enableVhostPolicy: true}
 vhost:
   - hostname: $default

@@ -7,5 +7,4 @@ address:
     workQueue: true               # jobs wait for an absent worker
     unsettledTimeoutSeconds: 600  # a job may take ten minutes
     deadLetterAddress: failed     # gets one that fails for five minutes, or that a worker rejects
-    wholeBytes: 32Mi              # a broken upload does not reach a worker
-  - {prefix: failed, workQueue: true, wholeBytes: 32Mi}
+  - {prefix: failed, workQueue: true}

@@ -36,6 +36,9 @@ func Values[T any](section string, entity *T) map[string]any {
 			values["filters"] = a.FilterMap()
 		}
 	}
+	if a, ok := any(entity).(*Address); ok && a.WholeBytesOmitted() {
+		delete(values, "wholeBytes")
+	}
 	return values
 }
 

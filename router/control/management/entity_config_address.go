@@ -13,7 +13,10 @@ func (d *Desk) configAddressKind() *kind {
 		a.Name, a.Prefix, a.Pattern = nameOr(a.Name, "address", id), strings.Trim(a.Prefix, "./"), strings.Trim(a.Pattern, "./")
 		return a, ok
 	}, func(a *config.Address) map[string]any {
-		return configured("address", a, map[string]any{"fallback": a.Fallback, "distributionOmitted": a.DistributionOmitted})
+		return configured("address", a, map[string]any{
+			"fallback": a.Fallback, "distributionOmitted": a.DistributionOmitted,
+			"wholeBytes": config.AMQPValue(a.WholeLimit()), "wholeBytesOmitted": a.WholeBytesOmitted(),
+		})
 	})
 	k.named = func(name string) (string, bool) {
 		id, ok := d.router.ConfigAddressNamed(name)

@@ -27,12 +27,12 @@ func TestRules_FollowTheFiles(t *testing.T) {
 		}
 	}
 	check(true, map[string]drift.Rule{
-		"": {Distribution: "balanced"}, "q/#": {Distribution: "balanced", Options: "priority=2 redeliver=yes"},
+		"": {Distribution: "balanced", GathersByDefault: true}, "q/#": {Distribution: "balanced", Options: "priority=2 redeliver=yes"},
 		"t/#": {Distribution: "topic"}, "w/#": {Distribution: "balanced", Egress: 1},
 	})
 	version := r.Version()
 	r.Load(load(t, "router {\ndefaultDistribution: closest\n}\n"))
-	check(false, map[string]drift.Rule{"": {Distribution: "closest"}})
+	check(false, map[string]drift.Rule{"": {Distribution: "closest", GathersByDefault: true}})
 	if _, named := r.ConfigAddressNamed("q"); named || r.Version() == version {
 		t.Errorf("the version is still %d, or a name is known", version)
 	}
@@ -60,6 +60,36 @@ func TestTreatment_LimitsWholeBytes(t *testing.T) {
 	for given, want := range map[int64]int64{math.MinInt64: 0, -1: 0, 1 << 30: 1 << 30, 1<<30 + 1: 1 << 30, math.MaxInt64: 1 << 30} {
 		if got := treatment(&config.Address{WholeBytes: given}).WholeBytes; got != want {
 			t.Errorf("WholeBytes %d becomes %d, want %d", given, got, want)
+		}
+	}
+}
+
+func TestRules_DefaultOfWholeBytes(t *testing.T) {
+	sections := ""
+	for _, s := range []string{"plain", "jobs\nworkQueue: yes", "single\nsingleActive: yes", "t\ndistribution: topic",
+		"live\nworkQueue: yes\nwholeBytes: 0", "set\nwholeBytes: 4Mi"} {
+		sections += "address {\nprefix: " + s + "\n}\n"
+	}
+	r := FromConfig(load(t, sections))
+	type result struct {
+		bytes     int64
+		byDefault bool
+	}
+	share := subscription.Spec{Address: "t/a", Share: "s"}
+	for name, want := range map[address.Address]result{
+		mobile("other"):  {4 << 20, true},
+		mobile("plain"):  {4 << 20, true},
+		mobile("t/a"):    {4 << 20, true},
+		mobile("jobs"):   {32 << 20, true},
+		mobile("single"): {32 << 20, true},
+		mobile("live"):   {0, false},
+		mobile("set"):    {4 << 20, false},
+
+		{Class: address.Mobile, Text: share.Name()}: {4 << 20, true},
+		{Class: address.Local, Text: "temp.reply"}:  {4 << 20, true},
+	} {
+		if x := r.Of(name); (result{x.WholeBytes, x.WholeByDefault}) != want {
+			t.Errorf("%s: got %d and %t, want %+v", name.Key(), x.WholeBytes, x.WholeByDefault, want)
 		}
 	}
 }

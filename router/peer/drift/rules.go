@@ -36,6 +36,10 @@ type Rule struct {
 	Egress       int    `json:"e,omitempty"`
 	// Options lists the attributes of optionNames that differ from their default, as in "priority=1 redeliver=yes".
 	Options string `json:"o,omitempty"`
+	// StreamAll stands for wholeBytes: 0. It is not among the Options, because sluice 0.8 leaves that value out as its default.
+	StreamAll bool `json:"s,omitempty"`
+	// GathersByDefault is set in the Default rule of a router that tells wholeBytes: 0 from the default.
+	GathersByDefault bool `json:"g,omitempty"`
 }
 
 // optionNames are the address attributes that are compared. The watermarks for waiting messages are left out, because they
@@ -63,12 +67,14 @@ func (r Rule) attributes() map[string]string {
 		_, rest, _ := strings.Cut(" "+r.Options, " "+name+"=")
 		values[name], _, _ = strings.Cut(rest, " ")
 	}
+	if r.StreamAll {
+		values["wholeBytes"] = "0"
+	}
 	return values
 }
 
 func (r Rule) withoutOptions() Rule {
-	r.Options = ""
-	return r
+	return Rule{Distribution: r.Distribution, Ingress: r.Ingress, Egress: r.Egress}
 }
 
 func (r Rule) String() string {
@@ -196,7 +202,9 @@ func compare(ctx context.Context, local *ruleSet, neighbour snapshot, r relation
 			if example == "" || !slices.Contains(pair[:], pattern) || reported[pair] {
 				continue
 			}
-			if found := compareRules(pattern, local.rules[here], remote.rules[there], r.sharesOptions(pattern, here, there)); found != nil {
+			rule := local.rules[here]
+			rule.StreamAll = rule.StreamAll && remote.rules[Default].GathersByDefault
+			if found := compareRules(pattern, rule, remote.rules[there], r.sharesOptions(pattern, here, there)); found != nil {
 				list = append(list, found...)
 				reported[pair] = true
 				break

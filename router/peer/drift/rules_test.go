@@ -18,6 +18,7 @@ func brief(list []Difference) string {
 func TestCompare(t *testing.T) {
 	type rules = map[string]Rule
 	b, m, w := Rule{Distribution: "balanced"}, Rule{Distribution: "multicast"}, Rule{Distribution: "balanced", Egress: 1}
+	gathers, streams := Rule{Distribution: "balanced", GathersByDefault: true}, Rule{Distribution: "balanced", StreamAll: true}
 	for _, c := range []struct {
 		local, remote rules
 		want          string
@@ -31,6 +32,11 @@ func TestCompare(t *testing.T) {
 		{rules{Default: b, "a/#": m}, rules{Default: b, "a/#": m, "a/*/c": {Distribution: "topic"}}, "[{a/*/c multicast topic}]"},
 		{rules{Default: b, "#": {Distribution: "balanced", Options: "future=1 redeliver=yes"}}, rules{Default: b}, "[{# redeliver yes }]"},
 		{rules{Default: b, "a": {Distribution: "closest", Options: "priority=1"}}, rules{Default: b}, "[{a closest balanced}]"},
+		{rules{Default: gathers, "a": streams}, rules{Default: gathers, "a": b}, "[{a wholeBytes 0 }]"},
+		{rules{Default: gathers}, rules{Default: gathers, "a": streams}, "[{a wholeBytes  0}]"},
+		{rules{Default: gathers, "a": streams, "b": b}, rules{Default: gathers, "a": streams}, "[]"},
+		{rules{Default: gathers, "a": streams, "b": b}, rules{Default: b, "a": b, "b": b}, "[]"}, // sluice 0.8
+		{rules{Default: gathers, "a": streams}, rules{Default: b, "a": {Distribution: "balanced", Options: "wholeBytes=1Mi"}}, "[{a wholeBytes  1Mi}]"},
 		{rules{Default: b}, nil, "[]"},
 		{rules{Default: b}, rules{Default: {Distribution: strings.Repeat("x", maxName+1)}}, "[]"},
 	} {

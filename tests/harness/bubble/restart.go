@@ -47,6 +47,7 @@ func (r *Router) ReloadWith(rules ...config.Address) {
 	for _, a := range rules {
 		c.Addresses = append(c.Addresses, r.mesh.complete(a))
 	}
+	r.mesh.applyStreamAll(&c)
 	if _, err := r.Reload(&c); err != nil {
 		r.T.Fatal(err)
 	}

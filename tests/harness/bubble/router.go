@@ -150,6 +150,7 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 	if o.Configure != nil {
 		o.Configure(c)
 	}
+	m.applyStreamAll(c)
 	levels := o.LogLevels
 	logs := logging.New(logging.Options{Stderr: io.Discard, Stdout: io.Discard, Levels: &levels})
 	made, err := router.New(router.Options{Config: c, Logs: logs, Sockets: &host{m.network, id}, Embedded: true, NumberFromOne: !o.RandomNumbers})

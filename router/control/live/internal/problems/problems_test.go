@@ -131,7 +131,7 @@ func TestRules(t *testing.T) {
 		return []Link{{Peer: p, Key: "M0q", Stuck: &Stuck{WaitsFor: ForOutcome, Since: start, Unsettled: 2}}}
 	}
 	stalled := func(p *Peer) []Link {
-		return []Link{{Peer: p, In: true, Stream: &Stream{StreamWait{"sender", "M0q", p}, start}}}
+		return []Link{{Peer: p, In: true, Stream: &Stream{StreamWait: StreamWait{"sender", "M0q", p}, StalledSince: start}}}
 	}
 	unserved := func(p *Peer) []BlockedAddress { return []BlockedAddress{{Key: "M0q", Senders: 1, Peers: []*Peer{p}}} }
 	hinted := func(served bool) []Suspect {

@@ -93,7 +93,7 @@ func (s *Snapshot) stuckReceiver(oldest *Link, all []*Link) measure.Problem {
 func (a *Abort) explain() (cause, remedy string) {
 	switch {
 	case a.WholeBytes == 0:
-		return "the address has no wholeBytes", "Set wholeBytes on the address to at least the size of its largest message"
+		return "the address has wholeBytes: 0", "Remove that setting, or raise it to at least the size of the address's largest message"
 	case a.Size > a.WholeBytes:
 		return "the message was larger than wholeBytes", "Raise wholeBytes on the address to at least the size of its largest message"
 	}

@@ -161,6 +161,7 @@ type Abort struct {
 type Stream struct {
 	StreamWait
 	StalledSince time.Time // zero if it has made progress lately
+	Whole        bool      // wholeBytes keeps it from its receivers until it is complete
 }
 
 // A StreamWait describes why a streamed message is waiting.

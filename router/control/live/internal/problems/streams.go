@@ -16,6 +16,9 @@ var streamProblems = map[string]struct {
 }{
 	"sender": {"%s to send the rest", "its sender",
 		"Check the sender, which keeps the receivers from other messages meanwhile. See its link", seeStuckLinks},
+	"gathering": {"%s to send the rest", "its sender",
+		"Receivers get the message only when it is complete. If they must read it while it is being sent, use an address with " +
+			"wholeBytes: 0. Otherwise check the sender. See its link", seeStuckLinks},
 	"session": {"room in the session of %s, which its other links have filled", "its sender",
 		"Send large messages on separate sessions. See the links that wait", seeStuckLinks},
 	"credit": {"credit from %s", "a receiver",
@@ -38,11 +41,11 @@ var streamProblems = map[string]struct {
 // another router and the cause lies upstream, an earlier router reports it.
 func (l *Link) reportsStream() bool {
 	w := l.Stream
-	if w == nil || w.StalledSince.IsZero() {
+	if w == nil || w.StalledSince.IsZero() || (w.Cause == "gathering" && !w.Whole) {
 		return false
 	}
 	_, known := streamProblems[w.Cause]
-	upstream := w.Cause == "sender" || (w.Cause == "order" && w.Peer == nil)
+	upstream := w.Cause == "sender" || w.Cause == "gathering" || (w.Cause == "order" && w.Peer == nil)
 	return known && (!upstream || !l.Peer.Router)
 }
 

@@ -287,7 +287,7 @@ func TestWordingAboutSenders(t *testing.T) {
 	}
 	routed := func(l Link, to *Peer) Link { l.Routed, l.RoutedTo = true, to; return l }
 	stream := func(id uint64, from *Peer, cause, key string, to *Peer, seconds int) Link {
-		return Link{ID: id, Peer: from, In: true, Stream: &Stream{StreamWait{cause, key, to}, ago(seconds)}}
+		return Link{ID: id, Peer: from, In: true, Stream: &Stream{StreamWait: StreamWait{cause, key, to}, StalledSince: ago(seconds)}}
 	}
 	atLimit, atQuota := &Peer{ID: 1, Name: "limited", Overflow: 16 << 20}, &Peer{ID: 2, Name: "poor", Overflow: 2 << 20, OverflowAtQuota: true}
 	denied := RefusedTarget{"not allowed", ago(2)}

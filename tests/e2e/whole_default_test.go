@@ -1,0 +1,86 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	peer "sluice/amqp/amqptest"
+	"sluice/router/control/config"
+	"sluice/router/control/measure"
+	"sluice/tests/harness/bubble"
+)
+
+func TestWholeDefault_BrokenUploadReachesNobody(t *testing.T) {
+	for _, attributes := range []string{"", "workQueue: yes", "distribution: multicast", "distribution: topic"} {
+		t.Run(attributes, func(t *testing.T) {
+			ways(t, withAddressQ(t, 0, attributes), func(n *network, from, to *bubble.Router) {
+				in := to.Receiver("in", "q", 10)
+				wait(10)
+				breakUpload(from, in, 1_000_000, peer.Transfer)
+				wait(1)
+				if got := in.All("transfer"); len(got) != 3 {
+					n.T.Errorf("the receiver has %d transfers, want the 3 small messages", len(got))
+				}
+				in.Write(peer.Accept(0), peer.Accept(1), peer.Accept(2))
+				wait(1)
+				wantStreamCounts(n.T, to, 0, 0)
+			})
+		})
+	}
+}
+
+// Only the sender's router reports the wait.
+func TestWholeDefault_StalledSenderIsAProblem(t *testing.T) {
+	ways(t, withAddressQ(t, 0, ""), func(n *network, from, to *bubble.Router) {
+		in := to.Receiver("in", "q", 1)
+		wait(1)
+		out := from.Sender("camera", "q")
+		wait(1)
+		uploadTo(in, out, peer.Settled(0, 0), peer.Message(make([]byte, 300_000)))
+		wait(30)
+		wantRootProblems(n, "while the sender is silent", "waiting-stream q [camera]")
+		if p := from.Inside().Problems()[0]; p.Kind != measure.WaitingStream || !strings.Contains(p.Advice, "wholeBytes: 0") {
+			n.T.Errorf("%s has the advice %q", p.Kind, p.Advice)
+		}
+		out.Write(peer.Next(0))
+		wait(1)
+		in.Until("the message is complete", "transfer !more")
+		wait(10)
+		wantRootProblems(n, "afterwards")
+	})
+}
+
+func TestWholeDefault_ReloadTurnsGatheringOff(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{})
+		in, out := r.Receiver("in", "q", 10), r.Sender("out", "q")
+		for id, c := range []struct {
+			section config.Address
+			aborts  uint64
+		}{
+			{config.Address{Prefix: "q"}, 0},
+			{config.Address{Prefix: "q", StreamAll: true}, 1},
+			{config.Address{Prefix: "q"}, 1},
+		} {
+			r.ReloadWith(c.section)
+			uploadTo(in, out, peer.Settled(0, uint32(id)), peer.Message(make([]byte, 300_000)))
+			out.Write(peer.Abort(0))
+			in.WantAnything()
+			wantStreamCounts(t, r, c.aborts, 0)
+		}
+	})(t)
+}
+
+func TestWholeDefault_DiffersFromZeroInAMesh(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		m := bubble.NewMesh(t, bubble.Options{}, "A", "B").Line()
+		m.Router("A").ReloadWith(config.Address{Prefix: "q", StreamAll: true})
+		m.Router("B").ReloadWith(config.Address{Prefix: "q"})
+		wait(60)
+		for _, r := range m.Routers() {
+			if list := r.Inside().Problems(); len(list) != 1 || !strings.Contains(list[0].Text, "wholeBytes") {
+				t.Errorf("router %s has the problems %+v", r.ID, list)
+			}
+		}
+	})(t)
+}

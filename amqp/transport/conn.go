@@ -187,6 +187,7 @@ type Conn struct {
 	names       map[linkName]*Endpoint
 	unanswered  map[linkName]*Endpoint // see Detaching
 	links       int
+	incoming    int32        // links on which the peer sends
 	channels    atomic.Int32 // in use
 	ending      int          // sessions that this end has ended, and the peer has not
 	refused     int          // links that this end has refused, and the peer has not detached

@@ -30,6 +30,9 @@ func (c *Conn) Loopback(l Receiving, name string, peer LoopbackPeer) *Endpoint {
 	return e
 }
 
+// IsLoopback reports whether Loopback has made the session. It may be called from anywhere.
+func (s *Session) IsLoopback() bool { return s.loopback != nil }
+
 // Feed passes payload, as the next frame of the unsettled delivery id, to a link that Loopback has attached. It takes
 // ownership of payload.
 func (e *Endpoint) Feed(id amqp.DeliveryNumber, format uint32, payload buffers.Slice, more bool) {

@@ -115,10 +115,14 @@ func (e *Endpoint) countLink(n int) {
 		return
 	}
 	s.incomingLinks += n
+	s.conn.incoming += int32(n)
 	if n > 0 {
 		s.spill()
 	}
 }
+
+// IncomingLinks returns the number of links on which the peer sends, in all sessions.
+func (c *Conn) IncomingLinks() int { return int(c.incoming) }
 
 // Crowded reports whether paused links have filled both window and overflow, so that another link of the session cannot
 // send either.

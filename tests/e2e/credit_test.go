@@ -185,7 +185,7 @@ func TestCreditFollowsProgress(t *testing.T) {
 // comes back released, once.
 func TestCreditIsDrainedWithTheLastDestination(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := bubble.New(t, bubble.Options{})
+		r := bubble.New(t, pausing())
 		out := r.Connect("out")
 		out.Attach(Sending("out", 0, "q"))
 		out.WantIdle("no credit without a destination")

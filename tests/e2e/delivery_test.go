@@ -122,7 +122,7 @@ func TestReceiverLeavesBeforeTheFirstByte(t *testing.T) {
 		in.Write(Detach(0, true))
 		in.Want("", "detach handle=0 closed")
 		out.Write(With(Next(0), []byte("late")))
-		out.Until("nobody has seen it", "disposition first=0 settled state=released")
+		wantRedelivered(r, out)
 		out.Write(Echo(Flow(0, 0, 0)))
 		out.Until("the link lives", "flow delivery-count=1")
 		r.Idle()

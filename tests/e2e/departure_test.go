@@ -23,6 +23,22 @@ func openAs(t *testing.T, container, product string) *frames.Open {
 	return open
 }
 
+// pausing configures a router whose senders hear of it when their receiver leaves.
+func pausing() bubble.Options {
+	return bubble.Options{Addresses: []config.Address{{WithoutReceiver: "pause"}}}
+}
+
+// wantRedelivered checks that the first message of out, which is for the address q, waits for a new receiver.
+func wantRedelivered(r *bubble.Router, out *Peer) {
+	r.T.Helper()
+	wantFrames(out, "disposition", 0)
+	next := r.Receiver("next", "q", 0)
+	next.Write(Flow(0, 0, 1))
+	next.Until("", "transfer delivery-id=0")
+	next.Write(Accept(0))
+	out.Until("", "disposition first=0 settled state=accepted")
+}
+
 // A receiver gets three messages and leaves.
 func TestDeparture_Outcomes(t *testing.T) {
 	const accepted, released, failed, rejected = messaging.StateAccepted, messaging.StateReleased, messaging.StateModified, messaging.StateRejected
@@ -45,7 +61,7 @@ func TestDeparture_Outcomes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := bubble.New(t, bubble.Options{})
+				r := bubble.New(t, pausing())
 				in := r.Dial()
 				in.Handshake(openAs(t, "in", c.product))
 				in.BeginSession(0, Begin())

@@ -27,7 +27,7 @@ func wantDrops(n *network, ingress *bubble.Router, noDestination, failed uint64)
 }
 
 func TestDrops_LastReceiverLeaves(t *testing.T) {
-	ways(t, bubble.Options{}, func(n *network, from, to *bubble.Router) {
+	ways(t, pausing(), func(n *network, from, to *bubble.Router) {
 		in := to.Receiver("in", "q", 3)
 		n.Soon()
 		ready(t, from, 10)
@@ -54,7 +54,7 @@ func TestDrops_ReceiverLostInMidMessage(t *testing.T) {
 
 // An unsettled message is no loss, since its sender gets an outcome.
 func TestDrops_NotForUnsettledMessages(t *testing.T) {
-	ways(t, bubble.Options{}, func(n *network, from, to *bubble.Router) {
+	ways(t, pausing(), func(n *network, from, to *bubble.Router) {
 		in := to.Receiver("in", "q", 1)
 		n.Soon()
 		out := from.Sender("out", "q")

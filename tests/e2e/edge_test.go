@@ -311,7 +311,7 @@ func TestEdge_ClosestStaysHere(t *testing.T) {
 			near.Until("", "transfer")
 		}
 		far.WantIdle("it is farther")
-		near.Write(Detach(0, true))
+		near.Write(Disposition(amqp.RoleReceiver, 0, 9, true, messaging.Accepted), Detach(0, true))
 		n.Soon()
 		out.WantAnything()
 		out.Write(With(Transfer(0, 10), Text("x")))
@@ -386,7 +386,7 @@ func TestEdge_DynamicSources(t *testing.T) {
 }
 
 // When the uplink is lost another takes over; messages that wait go that way, and
-// what was under way has failed.
+// what was under way is sent again.
 func TestEdge_FailOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := edgeNetwork(t, bubble.Options{})
@@ -408,7 +408,6 @@ func TestEdge_FailOver(t *testing.T) {
 			synctest.Wait()
 		}
 		n.up.Cut()
-		out.Until("what was under way has failed", "disposition first=0 settled state=modified[true]")
 		n.Soon()
 		if s := n.e.Inside().Agent.Status(); s.Interior != "B" || s.Idle != 0 || s.In != 1 || s.Out != 1 || s.Tracked != 1 {
 			t.Fatalf("%+v", s)
@@ -416,9 +415,11 @@ func TestEdge_FailOver(t *testing.T) {
 		in.Write(Accept(0), Flow(0, 1, 100))
 		n.Soon()
 		seen := make(map[string]bool)
-		for _, f := range in.All("transfer") {
+		for i, f := range in.All("transfer") {
 			seen[string(f.Payload)] = true
+			in.Write(Accept(uint32(1 + i)))
 		}
+		out.Until("what was under way is sent again", "disposition first=0 settled state=accepted")
 		for i := range 20 {
 			if !seen[string(Text(fmt.Sprint(i)))] {
 				t.Errorf("settled message %d is lost", i)

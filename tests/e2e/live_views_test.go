@@ -67,7 +67,7 @@ func TestLive_ViewsOfOneQueue(t *testing.T) {
 		p.want(`
 			link {Connection=1 Name=worker Type=endpoint Key=M0q TrafficAddress=q Container=worker Priority=-1 Capacity=250 Counted=true Accepted=4 Rejected=3 Released=2 Modified=1 Deliveries=11 TransferredBytes=165 Unsettled=1 Stuck=1 NoCredit=15s WaitReason=no-credit WaitsFor=outcome WaitsForPeer=[worker] WaitsForAddress=M0q Waits=20s Oldest=@1s}
 			link {Connection=2 Name=producer Type=endpoint In=true Key=M0q TrafficAddress=q Container=producer Priority=-1 Capacity=250 Credit=237 Counted=true Accepted=4 Rejected=3 Released=2 Modified=1 Deliveries=13 TransferredBytes=195 Unsettled=3 Stuck=3 MessageBytes=30 WaitsFor=credit WaitsForPeer=[worker] WaitsForAddress=M0q Waits=20s Oldest=@1s}
-			address {Key=M0q Distribution=balanced Subscribers=1 Senders=1 Ingress=13 Egress=11 Waiting=2 WaitingBytes=30 Gate=open}
+			address {Key=M0q Distribution=balanced Subscribers=1 Senders=1 Ingress=13 Egress=11 Waiting=2 WaitingBytes=30 RetainedBytes=15 Gate=open}
 			no address M0other
 			no address
 			connection {ID=1 Container=worker Role=normal In=true Opened=true Active=true User=anonymous Started=@0s LastDelivery=@1s Links=1 FramesIn=8}
@@ -117,7 +117,7 @@ func TestLive_SnapshotOfOneQueue(t *testing.T) {
 		r.Inside().Snapshot() // which is the last to show the peers
 		p.note("peers after five minutes", r.Inside().Snapshot().ByPeer)
 		p.want(`
-			router {Connections=2 Links=2 ConnectionsTotal=2 ContentBytes=30 Waiting=2 OldestUnsettled=20s Accepted=4 Rejected=3 Released=2 Modified=1 Ingress=13 Egress=11 Stuck=1 LinksStuck=1}
+			router {Connections=2 Links=2 ConnectionsTotal=2 ContentBytes=45 Waiting=2 OldestUnsettled=20s Accepted=4 Rejected=3 Released=2 Modified=1 Ingress=13 Egress=11 Stuck=1 LinksStuck=1}
 			class {Name=endpoint LinksIn=1 LinksOut=1 In={Deliveries=13 Bytes=195} Out={Deliveries=11 Bytes=165}}
 			address {Name=q In=13 Out=11 Waiting=2 WaitingBytes=30 Consumers=1 Producers=1 Outstanding=1}
 			peer {Container=producer User=anonymous Role=normal Open=1 Links=1 DeliveriesIn=13}

@@ -253,7 +253,7 @@ func TestMessagesSurviveTheirSender(t *testing.T) {
 }
 
 // A departing receiver gives back what it was not sent, in order; what it had
-// and did not settle has failed.
+// and did not settle follows.
 func TestUnsentMessagesGoToOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{})
@@ -287,12 +287,18 @@ func TestUnsentMessagesGoToOthers(t *testing.T) {
 				t.Errorf("at %d came % x", i, f.Payload)
 			}
 		}
-		out.Until("it has never settled one", "disposition first=0 settled state=modified[true]")
-		out.Until("", "disposition first=1 settled state=released")
+		for i := range 2 {
+			f := other.Want("", fmt.Sprintf("transfer delivery-id=%d", 4+i))
+			if got := decoded(t, f.Payload); got.Header.DeliveryCount != 1 || got.Body != fmt.Sprint(i) {
+				t.Errorf("at %d came %+v", 4+i, got)
+			}
+		}
 		other.Write(Disposition(amqp.RoleReceiver, 0, 3, true, messaging.Accepted))
 		out.Until("", "disposition first=2 last=5 settled state=accepted")
-		if n := stats.Egress.Load(); n != 6 {
-			t.Errorf("%d of 6 have left, those that came back not counted again", n)
+		other.Write(Disposition(amqp.RoleReceiver, 4, 5, true, messaging.Accepted))
+		out.Until("", "disposition first=0 last=1 settled state=accepted")
+		if n := stats.Egress.Load(); n != 8 {
+			t.Errorf("%d have left, want 8: those that came back unsent do not count again", n)
 		}
 		r.Idle()
 	})
@@ -467,7 +473,7 @@ func TestRedeliver(t *testing.T) {
 // The last receiver is lost: what would be sent again has nowhere to go.
 func TestRedeliverWithoutAnotherReceiver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := bubble.New(t, bubble.Options{Addresses: []config.Address{{Redeliver: true}}})
+		r := bubble.New(t, bubble.Options{Addresses: []config.Address{{Redeliver: true, WithoutReceiver: "pause"}}})
 		in := r.Receiver("in", "q", 10)
 		out := r.Sender("out", "q")
 		out.Write(With(Transfer(0, 0), Text("x")))

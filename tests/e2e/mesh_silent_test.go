@@ -26,11 +26,12 @@ func TestMesh_SilentRouter(t *testing.T) {
 		out.Write(With(Transfer(0, 0), Text("0"))) // on its way to B when that is given up
 		time.Sleep(4 * time.Second)
 		synctest.Wait()
-		out.Until("", "disposition first=0 settled state=modified[true]")
 		out.Write(With(Transfer(0, 1), Text("1")))
 		time.Sleep(time.Second)
-		in.Until("the other way", "transfer delivery-id=0")
+		in.Until("both go the other way", "transfer delivery-id=1")
 		in.Write(Accept(0))
+		out.Until("", "disposition first=0 settled state=accepted")
+		in.Write(Accept(1))
 		out.Until("", "disposition first=1 settled state=accepted")
 	})
 }

@@ -64,7 +64,7 @@ func TestMesh_Outcomes(t *testing.T) {
 // When none is left, the sender hears that the message had been sent to one.
 func TestMesh_Redeliver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := bubble.Options{Addresses: []config.Address{{Redeliver: true}}}
+		o := bubble.Options{Addresses: []config.Address{{Redeliver: true, WithoutReceiver: "pause"}}}
 		m := bubble.NewMesh(t, o, "A", "B", "C").Line()
 		one := m.Router("C").Receiver("one", "q", 10)
 		m.Soon()
@@ -85,7 +85,7 @@ func TestMesh_Redeliver(t *testing.T) {
 	})
 }
 
-// A message goes on to a receiver at another router only if both the router of the lost
+// With withoutReceiver: pause, a message goes on to a receiver at another router only if both the router of the lost
 // receiver and that of the sender redeliver.
 func TestMesh_RedeliverNeedsBothRouters(t *testing.T) {
 	for _, far := range []bool{false, true} {
@@ -93,7 +93,7 @@ func TestMesh_RedeliverNeedsBothRouters(t *testing.T) {
 			t.Run(fmt.Sprintf("sender's=%v receiver's=%v", near, far), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					o := func(redeliver bool) bubble.Options {
-						return bubble.Options{Addresses: []config.Address{{Redeliver: redeliver}}}
+						return bubble.Options{Addresses: []config.Address{{Redeliver: redeliver, WithoutReceiver: "pause"}}}
 					}
 					m := bubble.NewMesh(t, o(near), "A")
 					m.Add(o(far), "B")
@@ -217,8 +217,7 @@ func TestMesh_StuckStream(t *testing.T) {
 	})
 }
 
-// What was on a connection that breaks is told to its senders, and others go
-// another way.
+// What was on a connection that breaks is sent again, and goes another way like later messages.
 func TestMesh_CutTriangle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := bubble.NewMesh(t, bubble.Options{}, "A", "B", "C")
@@ -232,12 +231,14 @@ func TestMesh_CutTriangle(t *testing.T) {
 		out.Write(With(Transfer(0, 0), Text("0")))
 		in.Until("", "transfer delivery-id=0")
 		short.Cut()
-		out.Until("it was on its way", "disposition first=0 settled state=modified[true]")
 		time.Sleep(time.Second)
 		synctest.Wait()
-		out.Write(With(Transfer(0, 1), Text("1")))
-		in.Until("the long way", "transfer delivery-id=1")
+		in.Until("it was on its way", "transfer delivery-id=1")
 		in.Write(Accept(0), Accept(1))
+		out.Until("", "disposition first=0 settled state=accepted")
+		out.Write(With(Transfer(0, 1), Text("1")))
+		in.Until("the long way", "transfer delivery-id=2")
+		in.Write(Accept(2))
 		out.Until("", "disposition first=1 settled state=accepted")
 		m.Idle()
 	})

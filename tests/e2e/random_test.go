@@ -409,13 +409,15 @@ func randomly(t *testing.T, seeds int, topology func(*world, bubble.Options) (*b
 // are so low that they are reached all the time.
 func newWorld(t *testing.T, d config.Distribution, redeliver bool, seed int64) (*world, bubble.Options) {
 	w := &world{t: t, rnd: rand.New(rand.NewSource(seed)), address: "q", multi: d == config.Multicast, redo: redeliver, sent: make(map[string]bool), seen: make(map[string]int)}
+	withoutReceiver := []string{"wait", "pause", "wait"}[seed%3]
+	w.redo = w.redo || withoutReceiver == "wait"
 	gathered := []int64{1, 20_000}[seed%2] // bytes of a message before it is forwarded
 	return w, bubble.Options{
 		PipeBytes: 8192,
 		Limits:    config.Limits{LinkCapacity: 8, LinkBytes: 200_000, OutgoingHigh: 30_000, OutgoingLow: 10_000, UnboundBytes: gathered},
 		Addresses: []config.Address{{
 			Distribution: d, Redeliver: redeliver, WaitingHighCount: 6, WaitingLowCount: 2, UnsettledTimeout: time.Minute,
-			MulticastPatience: []time.Duration{20 * time.Second, 0, 0}[seed%3],
+			MulticastPatience: []time.Duration{20 * time.Second, 0, 0}[seed%3], WithoutReceiver: withoutReceiver,
 		}},
 	}
 }

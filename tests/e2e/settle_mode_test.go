@@ -34,7 +34,7 @@ func TestEarlyOutcomeWaitsForTheLastFrame(t *testing.T) {
 	} {
 		for _, aborted := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/aborted=%t", c.name, aborted), bubbles(func(t *testing.T) {
-				r := bubble.New(t, bubble.Options{})
+				r := bubble.New(t, pausing())
 				in := r.Receiver("in", "q", c.credit)
 				out := r.Sender("out", "q")
 				large(out)

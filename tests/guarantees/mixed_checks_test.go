@@ -96,7 +96,12 @@ func (s *subscription) redelivers(msg *message) bool {
 	if s.kind.settler == byBroker {
 		return true
 	}
-	return s.source.redelivers && !msg.sender.presettled && !msg.streamed() && msg.sender.open()
+	return s.keeps(msg) && !msg.sender.presettled && !msg.streamed() && msg.sender.open()
+}
+
+// keeps reports whether the address sends the messages of a receiver that has left again, for senders of this kind.
+func (s *subscription) keeps(msg *message) bool {
+	return s.source.redelivers || (s.source.outlasts && !msg.sender.anonymous())
 }
 
 // lacks says what is still due to a message; nothing if it is done with.
@@ -162,7 +167,7 @@ func (m *mixed) checkReceipts(s *subscription, msg *message) {
 	}
 	allowed := 1
 	for _, c := range receipts {
-		if (s.source.redelivers || c.polls) && c.vanished(msg.sentAt) {
+		if (s.keeps(msg) || c.polls) && c.vanished(msg.sentAt) {
 			allowed++
 		}
 	}
@@ -178,7 +183,7 @@ func (m *mixed) checkReceipts(s *subscription, msg *message) {
 		allowed++
 	}
 	// While routers disagree on the routes, copies of a multicast can take two paths.
-	repeatsInOutage := s.source.redelivers || !s.source.competing && s.kind.fansOut()
+	repeatsInOutage := s.keeps(msg) || !s.source.competing && s.kind.fansOut()
 	if len(receipts) > allowed && (!repeatsInOutage || !m.inOutage(msg)) {
 		m.violation("duplicate", "%s", m.describe(msg))
 	}

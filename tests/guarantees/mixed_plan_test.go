@@ -34,6 +34,7 @@ type source struct {
 	only       string // if not empty, the one target whose messages it gets
 	competing  bool   // its receivers share the messages
 	redelivers bool   // what a lost receiver had not settled goes to another one
+	outlasts   bool   // likewise, unless its sender is anonymous
 	fallback   bool   // its receivers get what nobody else is there for
 	selectors  bool
 	jms        bool // its receivers have the capability "topic"
@@ -60,8 +61,8 @@ const (
 )
 
 var (
-	balancedKind  = &kind{name: "balanced", targets: []string{jobs}, sources: []source{{address: jobs, competing: true}}}
-	closestKind   = &kind{name: "closest", targets: []string{"near"}, sources: []source{{address: "near", competing: true}}}
+	balancedKind  = &kind{name: "balanced", targets: []string{jobs}, sources: []source{{address: jobs, competing: true, outlasts: true}}}
+	closestKind   = &kind{name: "closest", targets: []string{"near"}, sources: []source{{address: "near", competing: true, outlasts: true}}}
 	redeliverKind = &kind{name: "redeliver", targets: []string{"again"}, sources: []source{{address: "again", competing: true, redelivers: true}}}
 	fallbackKind  = &kind{name: "fallback", targets: []string{orders}, sources: []source{
 		{address: orders, competing: true}, {address: orders, competing: true, fallback: true},

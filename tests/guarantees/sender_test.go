@@ -72,6 +72,9 @@ func (s *sender) enqueue(n int, t *template) {
 	s.conn.wake.Broadcast()
 }
 
+// anonymous reports whether the link has no address of its own.
+func (s *sender) anonymous() bool { return s.target == nil || s.target.Address == "" }
+
 // waiting reports whether the sender is in mid-message or expects an outcome.
 func (s *sender) waiting() bool { return s.open() && (s.current != nil || len(s.unsettled) > 0) }
 

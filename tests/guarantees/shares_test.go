@@ -16,6 +16,7 @@ import (
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
 	"sluice/tests/harness/slow"
+	"sluice/tests/raw"
 )
 
 const billing = "$share/billing/" + event
@@ -570,15 +571,15 @@ func TestRedeliveryAfterRouterCrash(t *testing.T) {
 	}
 }
 
-// Without redelivery the sender hears of such a crash, and gets none of the routers' annotations.
+// Without redelivery an anonymous sender hears of such a crash, and gets none of the routers' annotations.
 func TestRouterCrashWithoutRedelivery(t *testing.T) {
 	executeWithoutLedger(t, cell{path: paths[1], size: small}, func(run *run) {
 		r := &shareRun{run: run}
 		r.sources = map[string]string{billing: jobs}
 		first := r.holder(r.far, 10)
 		r.sleep(propagation)
-		s := r.readySender(r.near, jobs)
-		s.send(10)
+		s := r.readySender(r.near, "")
+		s.sendWith(10, raw.To(jobs))
 		r.awaitReceived(timeout, 10, first)
 		r.worker(r.near, jobs, 10, 0)
 		r.sleep(propagation)

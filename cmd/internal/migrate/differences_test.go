@@ -72,6 +72,8 @@ func TestDifferences(t *testing.T) {
 		{"raise sessionBytes", "listener: {%}", "", "sessionBytes: 32Mi"},
 		{"maxFrameSize: 16384", "listener: {%}", "", "maxFrameSize: 16384"},
 		{"idleTimeoutSeconds: 16", "listener: {%}", "", "idleTimeoutSeconds: 16"},
+		{"withoutReceiver: pause", "address: {pattern: '#', %}", "", "withoutReceiver: pause"},
+		{"withoutReceiver: pause", "router: {%}", "", "defaultDistribution: multicast"},
 		{"maxLinks", "listener: {%}", "", "maxLinks: 100000"},
 		{"initialHandshakeTimeoutSeconds", "listener: {%}", "", "initialHandshakeTimeoutSeconds: 60"},
 		{"x-opt-qd.trace", "listener: {%}", "stripAnnotations: no", ""},

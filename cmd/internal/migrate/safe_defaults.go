@@ -31,20 +31,27 @@ var (
 // defaultChanges are the safer defaults that differ from both Qpid Dispatch and sluice 0.8. The report gives the line that
 // undoes each, but the new file does not get it.
 var defaultChanges = []difference{
-	{when(gathersByDefault),
+	{anyAddress((*config.Address).WholeBytesOmitted),
 		"A message of up to 4 MiB, or 32 MiB at a work queue, is forwarded only when it is complete. A broken upload no longer " +
 			"reaches receivers, but they cannot read a message while it is being sent.",
 		"For the old default, set wholeBytes: 0 in each address section, and in one with the pattern # and the router's defaultDistribution."},
+	{anyAddress(func(a *config.Address) bool { return a.HoldsMessages() && !a.WorkQueue && !a.SingleActive }),
+		"The messages of a receiver that leaves go to the next receiver, and wait for one while their sender is attached. They can arrive twice.",
+		"To return them to their senders, set withoutReceiver: pause in each address section, and in one with the pattern # and " +
+			"the router's defaultDistribution."},
 	{listeners(func(l *config.Listener) bool { return carriesClients(l) && l.IdleTimeoutOmitted }),
 		"A silent client is disconnected after 60 s, or 150 s with http, instead of 16 s. Busy workers stay connected, but a vanished client is noticed later.",
 		"For the old default, set idleTimeoutSeconds: 16 in the listener."},
 }
 
-// gathersByDefault reports whether the default of wholeBytes applies to some address that a section could configure.
-func gathersByDefault(c *config.Config) bool {
-	omits := func(a config.Address) bool { return a.WholeBytesOmitted() }
-	matchesAll := func(a config.Address) bool { return a.Match.String() == address.AnyTokens }
-	return slices.ContainsFunc(c.Addresses, omits) || !slices.ContainsFunc(c.Addresses, matchesAll)
+// anyAddress returns a condition that holds if meets does for some address section, or for the addresses that match none.
+func anyAddress(meets func(*config.Address) bool) condition {
+	return when(func(c *config.Config) bool {
+		others := config.DefaultAddress()
+		others.Distribution = c.Router.DefaultDistribution
+		matchesAll := func(a config.Address) bool { return a.Match.String() == address.AnyTokens }
+		return addresses(meets)(c) != nil || (meets(&others) && !slices.ContainsFunc(c.Addresses, matchesAll))
+	})
 }
 
 // guardedMetrics finds the listeners at which the policy refuses /metrics to a scraper on another machine that has no login.

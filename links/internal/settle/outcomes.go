@@ -19,6 +19,8 @@ var (
 	ReleasedByReceiver = Modified(false, KeyReleased)
 	// ReturnedAfterLoss gives a message back to the previous router after the loss of a receiver that may have seen it.
 	ReturnedAfterLoss = Modified(true, KeyReturned)
+	// LostAtBroker is ReturnedAfterLoss for a receiver that is a broker.
+	LostAtBroker = withEntry(ReturnedAfterLoss, KeyAtBroker, encoding.AppendBool(nil, true))
 	// Unmatched is the outcome of a message that no receiver's filter has selected. It has the lowest precedence in a
 	// fan-out, so that it never hides the outcome of a real receiver. Only routers that support filters get it, and all
 	// other peers get accepted.

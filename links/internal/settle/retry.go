@@ -10,16 +10,17 @@ import "sluice/amqp/messaging"
 // or by modifying it without undeliverable-here. The next router returns a message to have it sent elsewhere.
 
 // Keep says why an address has kept the bytes of a message after sending it. The order of the values matters: each value
-// from KeepForLoss on may allow a retry after a receiver has had the message.
+// from KeepForDeparture on may allow a retry after a receiver has had the message.
 type Keep uint8
 
 const (
-	KeepNot         Keep = iota // the bytes are not kept
-	KeepForReturn               // in case the next router returns the message
-	KeepForLoss                 // for a return, and in case the receiver is lost
-	KeepForRefusal              // for both of these, and in case a worker refuses the message
-	KeepForRollback             // in case a subscriber rolls it back, and then only for that subscriber
-	KeepForRelease              // in case the receiver detaches cleanly without having processed it
+	KeepNot          Keep = iota // the bytes are not kept
+	KeepForReturn                // in case the next router returns the message
+	KeepForDeparture             // for a return, and in case the receiver leaves or is lost; only while memory is spare
+	KeepForLoss                  // for the same cases, within a quota that stops the receiver
+	KeepForRefusal               // for both of these, and in case a worker refuses the message
+	KeepForRollback              // in case a subscriber rolls it back, and then only for that subscriber
+	KeepForRelease               // in case the receiver detaches cleanly without having processed it
 )
 
 // Outgoing is the state of an outgoing delivery.
@@ -58,7 +59,7 @@ func (o Outgoing) Retries() (r Retries) {
 	if o.Keep != KeepNot && o.PeerReturns {
 		r |= AfterReturn
 	}
-	if o.Keep < KeepForLoss || o.answered() {
+	if o.Keep < KeepForDeparture || o.answered() {
 		return r
 	}
 	if o.Transacted {
@@ -70,17 +71,20 @@ func (o Outgoing) Retries() (r Retries) {
 	if o.Keep == KeepForRefusal {
 		r |= AfterRefusal
 	}
-	if o.Keep == KeepForLoss || o.Keep == KeepForRefusal {
+	if o.Keep <= KeepForRefusal {
 		r |= AfterLoss
 	}
 	return r
 }
 
 // NeedsOutcome reports whether the message may still come back, so that the outgoing delivery must stay unsettled when the
-// sender settles.
+// sender settles. A sender that settles gives up the protection against a receiver's departure, unless the address asks for it.
 func NeedsOutcome(o Outgoing) bool {
-	if o.Keep == KeepNot || o.Told {
+	switch {
+	case o.Keep == KeepNot || o.Told:
 		return false
+	case o.Keep == KeepForDeparture:
+		return o.Retries()&^AfterLoss != 0
 	}
 	return o.Retries() != 0 || (o.ToHop && o.Sent)
 }
@@ -170,7 +174,13 @@ func (d Disposition) returned(state messaging.DeliveryState) bool {
 	if d.Keep == KeepNot || !mayReturn {
 		return false
 	}
-	return state.Kind == messaging.StateReleased || (d.Keep >= KeepForLoss && Has(&state, KeyReturned))
+	switch {
+	case state.Kind == messaging.StateReleased:
+		return true
+	case d.Keep == KeepForDeparture: // the sender has to learn that a broker may have stored the message
+		return DepartureOf(&state) != NoDeparture || (Has(&state, KeyReturned) && !Has(&state, KeyAtBroker))
+	}
+	return d.Keep >= KeepForLoss && Has(&state, KeyReturned)
 }
 
 // An Exit says what the end of a link means for the messages that its receiver has not settled.
@@ -217,6 +227,8 @@ func OnLinkEnd(e LinkEnd) Action {
 	switch retries := e.Retries(); {
 	case e.EdgeDetached && retries.Any(AfterReturn) && !e.Told:
 		return GiveBack
+	case e.Keep == KeepForDeparture && exit != ExitFinal && e.outlastsReceiver():
+		return RetryFailed // unlike a queue consumer, the receiver has not said which messages its application has seen
 	case exit == ExitSilent:
 		return FailOldest
 	case exit == ExitFinal && e.DeadLetters && retries.Any(AfterRefusal):

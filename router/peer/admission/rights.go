@@ -71,6 +71,9 @@ func (g *guard) Join(r *links.Receiver) { g.next.Join(r) }
 // NeedsTo implements links.Forwarder.
 func (g *guard) NeedsTo() bool { return g.next.NeedsTo() }
 
+// HoldsMessages implements links.Forwarder.
+func (g *guard) HoldsMessages() bool { return g.next.HoldsMessages() }
+
 // Gathers implements links.Forwarder.
 func (g *guard) Gathers() bool { return g.next.Gathers() }
 

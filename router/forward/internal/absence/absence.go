@@ -35,9 +35,6 @@ const (
 	FromRouter                 // another router still has it, and decides its sender's outcome
 	FromEdge                   // like FromRouter, but from an edge router that has no other route for it
 	FromClient                 // from a client of this router
-	// Unreturnable is a message from a client that would be lost if it were released. The credit of the client's link to
-	// this address bounds the number of such messages.
-	Unreturnable
 )
 
 // The results of Wait, besides 0.
@@ -51,7 +48,7 @@ const (
 // Wait returns how long a message waits, from when the receiver has left.
 func Wait(a Address, r Receiver, m Message) time.Duration {
 	switch {
-	case a.WorkQueue && (m == FromClient || m == Unreturnable):
+	case a.WorkQueue && m == FromClient:
 		return Forever
 	case a.WorkQueue && a.SingleActive && m == FromEdge: // on its way back, later ones could overtake it
 		return Forever
@@ -63,8 +60,6 @@ func Wait(a Address, r Receiver, m Message) time.Duration {
 		return Reconnect
 	case m == None, m == Dispensable:
 		return Short
-	case m == Unreturnable:
-		return Forever
 	}
 	return Long
 }

@@ -65,7 +65,7 @@ const page = {
   /** Asks whether a client's connection is to be closed, and closes it if it still exists. */
   close(seen) {
     const client = fullName(seen);
-    return page.act(`Close the connection of ${client}? Messages that it has received but not accepted go back to their senders, or to other receivers if the address has redeliver: yes.`, "Close it", async () => {
+    return page.act(`Close the connection of ${client}? Messages that it has received but not accepted go to the next receiver, or back to their senders.`, "Close it", async () => {
       // Qpid Dispatch and sluice 0.8 use the same numbers again after a restart.
       const now = await findConnection(seen.router, seen.identity);
       if (!now || now.host !== seen.host || now.container !== seen.container) return CLOSED;

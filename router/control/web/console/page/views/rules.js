@@ -10,6 +10,7 @@ const options = (r) => [
   r.wholeBytes > 0 && !r.wholeBytesOmitted && `whole messages up to ${configuredBytes(r.wholeBytes)}`,
   r.wholeBytes === 0 && r.wholeBytesOmitted === false && "large messages streamed",
   r.withoutReceiver === "release" && "release without a receiver",
+  r.withoutReceiver === "pause" && "pause without a receiver",
   r.unsettledTimeoutSeconds > 0 && `settle within ${duration(r.unsettledTimeoutSeconds)}`,
   r.multicastPatienceSeconds > 0 && `skip slow receivers after ${duration(r.multicastPatienceSeconds)}`,
 ].filter(Boolean).join(", ") || null;

@@ -1,0 +1,111 @@
+package links
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
+)
+
+// This file lets the messages of an ordinary address outlast a receiver that leaves, or is lost, without having settled them.
+// Only the sender's router keeps them (KeepForDeparture). The receiver's router marks their outcomes with a settle.Departure,
+// and the routers in between pass that on. A router that has not kept the message removes the mark, and the sender hears
+// released or modified.
+//
+// A receiver may need all its credit before it settles anything, so keeping must never stop the flow. Messages are therefore
+// kept only in spare memory, and sent without being kept when that is used up.
+
+// maxKeptSpare bounds Outlet.keptSpare, in bytes. With one more message of the largest size it still fits into 31 bits.
+const maxKeptSpare = 512 << 20
+
+// AffordsKeeping reports whether d can be kept for the departure of the outlet's receiver. The outlet may keep about limit bytes.
+func (o *Outlet) AffordsKeeping(d *Delivery, limit int64) bool {
+	return int64(o.keptSpare.Load()) < min(limit, maxKeptSpare) && d.from.holder().CanSpare(d.Size())
+}
+
+// NoticesDeparture reports whether this router learns of it when a receiver behind the outlet leaves, and may then send its
+// messages to another. Qpid Dispatch does not tell, and a broker that is lost may have stored them.
+func (o *Outlet) NoticesDeparture() bool {
+	s := o.link
+	return s != nil && (s.isConsumer() || (s.reports && !s.isBroker()))
+}
+
+// isConsumer reports whether the link leads to a client, and not to a broker, a router or a service.
+func (s *Sender) isConsumer() bool { return !s.isInternal() && !s.isBroker() && s.outlet != nil }
+
+// FromTransaction reports whether the commit of a transaction has sent the message. The transaction retries it if necessary.
+func (d *Delivery) FromTransaction() bool { return d.session.IsLoopback() }
+
+// Disowned reports whether the sender has settled the message, or has lost its connection and will send it again. It is false
+// for a sender that has closed in good order, and left its messages to the router.
+func (d *Delivery) Disowned() bool { return d.Settled() && !d.from.closedCleanly.Load() }
+
+// nextDeparture is called for the unsettled messages of a link that has ended, from the oldest on. It is called under the lock
+// of the link's connection.
+func (s *Sender) nextDeparture() settle.Departure {
+	switch {
+	case !s.isConsumer(), s.exit == settle.ExitFinal:
+		return settle.NoDeparture
+	case s.outlet.flags.has(outletBlamed), s.exit == settle.ExitForced:
+		return settle.DepartedBefore
+	}
+	s.outlet.flags.set(outletBlamed, true)
+	return settle.DepartedDuring
+}
+
+// A partingRelease is a range of messages that a consumer has released, perhaps only because it is closing. Proton releases the
+// messages that arrive after the application has closed its link, and writes those outcomes just before the detach.
+type partingRelease struct {
+	c  *Copy
+	id amqp.DeliveryNumber
+	n  int
+}
+
+// mayBeParting reports whether p releases messages that would go to the next receiver if their link ended. A consumer that has
+// never accepted a message is taken at its word.
+func (c *Copy) mayBeParting(p *transport.Disposition) bool {
+	s := c.to
+	if p.State.Kind != messaging.StateReleased || !p.Settled || c.state != copySent || c.told != messaging.StateNone {
+		return false
+	}
+	kept := c.keep == KeepForDeparture || (c.keep == KeepNot && c.previousMayKeep())
+	return kept && s.isConsumer() && s.Counters.Accepted > 0 && !s.gone && !s.transacted.Load()
+}
+
+// EndBatch implements transport.Batcher. The messages count as unsettled if the same read has ended their link.
+func (r *partingRelease) EndBatch() {
+	if s := r.c.to; s.gone && s.exit == settle.ExitClean {
+		r.c.Lost(r.id, r.n)
+		return
+	}
+	r.c.dispose(&transport.Disposition{ID: r.id, N: r.n, Settled: true, State: messaging.Released})
+}
+
+// previousMayKeep reports whether the message comes from a router that understands a settle.Departure.
+func (c *Copy) previousMayKeep() bool {
+	d := c.d
+	return d.job == notJob && d.returns() && d.reportsAttempts() && c.canReportLoss()
+}
+
+// reportedDeparture returns the departure that the previous router is told of, given the outcome of the copy.
+func (c *Copy) reportedDeparture(outcome *messaging.DeliveryState) settle.Departure {
+	switch {
+	case outcome.Kind == messaging.StateAccepted, !c.previousMayKeep():
+		return settle.NoDeparture
+	case c.peerReturns():
+		return settle.DepartureOf(outcome)
+	case c.told != messaging.StateNone:
+		return settle.NoDeparture
+	}
+	return c.departure
+}
+
+// ignoresBudget reports whether the link takes frames beyond its byte budget, so that its address decides which messages wait
+// for a receiver. If the frames stayed in the session, they could fill the memory that the connection's other links need.
+func (r *Receiver) ignoresBudget() bool {
+	return r.SharesConnection() && r.forward.HoldsMessages()
+}
+
+// SharesConnection reports whether the peer has other links on which it sends. It is called under the lock of the link's
+// connection.
+func (r *Receiver) SharesConnection() bool { return r.Conn().IncomingLinks() > 1 }

@@ -1,0 +1,106 @@
+package forward
+
+import (
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/forward/leftover"
+)
+
+// Many senders take released and modified for success, so an ordinary address does not return their messages merely because a
+// receiver has left (Treatment.Outlasts). It keeps the messages that it has sent until they are settled (links/departure.go),
+// and while there is no receiver it "holds" messages in its queues.
+//
+// Both happen only at the sender's router, and only for a client's link to this address. The link's credit bounds the number
+// of held messages, and the link has nowhere else to send. They are released when it ends, since a requester that has given up
+// must not have its requests run later.
+
+// alwaysHeldBytes is how much a link may have waiting whatever else fills its address and its connection.
+const alwaysHeldBytes = 64 << 10
+
+// outlasts reports whether the rules of this file apply. A work queue has its own, and the other addresses that are left out
+// have somewhere else to send a message.
+func (a lockedAddress) outlasts() bool {
+	return a.Outlasts && !a.WorkQueue && a.twin.Load() == nil && !a.Spreads() && !a.implicit().hasSubscribers()
+}
+
+// isDirect reports whether a client has sent d on a link with a target, for one receiver.
+func isDirect(d *links.Delivery) bool {
+	r := d.From()
+	forked := d.Shares() > 0 || d.IsBranch()
+	retriedElsewhere := d.AwaitsBroker() || d.Posting() != nil || d.FromTransaction()
+	return isClient(r.Peer()) && !r.Anonymous() && !forked && !retriedElsewhere && !sentToTopic(d)
+}
+
+// protects reports whether d should go to another receiver if the one behind dest leaves without settling it.
+func (a lockedAddress) protects(dest *Destination, d *links.Delivery) bool {
+	if d.Presettled() || !a.outlasts() || (dest.partner == nil && !dest.NoticesDeparture()) {
+		return false
+	}
+	return d.Complete() && !d.Disowned() && isDirect(d) && dest.Load() < maxKeptMessages
+}
+
+// holding reports whether messages may wait for the next receiver.
+func (a lockedAddress) holding() bool { return a.outlasts() && !a.hooks().Active.isStopping() }
+
+// holds reports whether d waits for the next receiver. A message that filters or a next hop have restricted to certain
+// destinations could not go to a new one.
+func (a lockedAddress) holds(d *links.Delivery) bool {
+	if !a.holding() || d.Audience != nil || d.HopReturned || !isDirect(d) {
+		return false
+	}
+	_, attached := a.senders.all.lookup(d.From())
+	return attached
+}
+
+// HoldsMessages implements links.Forwarder.
+func (a *Address) HoldsMessages() bool {
+	if a.Gate() != links.GateClosed {
+		return false
+	}
+	la := a.lock()
+	defer la.release()
+	return len(la.dests.list) == 0 && la.holding()
+}
+
+// exceedsHold reports whether d, which is arriving at an address without receivers, has to be released to protect the other links
+// of its connection. A link that has its connection to itself is paused instead, as by a slow receiver. It is called under the
+// lock of that connection.
+func (a lockedAddress) exceedsHold(d *links.Delivery) bool {
+	r := d.From()
+	var own int64 // a complete message may pass the limits, but a streamed one could do so without end
+	if d.Complete() {
+		own = d.Size()
+	}
+	if !r.SharesConnection() || r.Undelivered()-own < alwaysHeldBytes {
+		return false
+	}
+	return a.waits.bytes >= leftover.Affordable(a.memory(), a.HighBytes) || !r.Conn().Holder().CanSpare(own)
+}
+
+// hold queues the messages of a batch that may wait for a receiver, and returns the others. The address has no destination.
+func (a lockedAddress) hold(batch []*links.Delivery, by *transport.Conn) (unrouted []*links.Delivery) {
+	unrouted = batch[:0]
+	for _, d := range batch {
+		if !a.holds(d) || (by == d.From().Conn() && a.exceedsHold(d)) {
+			unrouted = append(unrouted, d)
+			continue
+		}
+		a.noteArrival([]*links.Delivery{d}, by)
+		a.distributor().forward(a, d, by)
+	}
+	return unrouted
+}
+
+// releaseHeld gives up the held messages for which selects returns true. The caller must release the lock with unlock.
+func (a lockedAddress) releaseHeld(selects func(*links.Delivery) bool) {
+	for q := range a.queues {
+		if !a.WorkQueue && !a.multicasts() && a.dests.nowhere(q) {
+			a.dropIf(q, causeNoReceiver, selects)
+		}
+	}
+}
+
+// reviewHeld gives up the messages that may no longer wait, for example because the settings have changed.
+func (a lockedAddress) reviewHeld() {
+	a.releaseHeld(func(d *links.Delivery) bool { return !a.waitsWithoutReceiver(d) })
+}

@@ -104,10 +104,18 @@ func (s *subscription) keeps(msg *message) bool {
 	return s.source.redelivers || (s.source.outlasts && !msg.sender.anonymous())
 }
 
+// awaitsReceiver reports whether a message may be waiting for the next receiver. In the end, every address has one.
+func (m *mixed) awaitsReceiver(msg *message) bool {
+	holds := slices.ContainsFunc(msg.kind.sources, func(s source) bool { return s.outlasts })
+	return holds && msg.sender.open() && !msg.sender.anonymous() && !m.everHad(msg.kind, (*consumer).stays)
+}
+
 // lacks says what is still due to a message; nothing if it is done with.
 func (m *mixed) lacks(msg *message) string {
 	switch s := msg.sender; {
 	case msg.aborted:
+		return ""
+	case m.awaitsReceiver(msg):
 		return ""
 	case s.open() && !msg.complete:
 		return "is half sent"

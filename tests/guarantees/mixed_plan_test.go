@@ -63,8 +63,10 @@ const (
 var (
 	balancedKind  = &kind{name: "balanced", targets: []string{jobs}, sources: []source{{address: jobs, competing: true, outlasts: true}}}
 	closestKind   = &kind{name: "closest", targets: []string{"near"}, sources: []source{{address: "near", competing: true, outlasts: true}}}
-	redeliverKind = &kind{name: "redeliver", targets: []string{"again"}, sources: []source{{address: "again", competing: true, redelivers: true}}}
-	fallbackKind  = &kind{name: "fallback", targets: []string{orders}, sources: []source{
+	redeliverKind = &kind{name: "redeliver", targets: []string{"again"}, sources: []source{
+		{address: "again", competing: true, redelivers: true, outlasts: true},
+	}}
+	fallbackKind = &kind{name: "fallback", targets: []string{orders}, sources: []source{
 		{address: orders, competing: true}, {address: orders, competing: true, fallback: true},
 	}}
 	multicastKind = &kind{name: "multicast", targets: []string{topic}, settler: byMatching, sources: []source{{address: topic, selectors: true}}}

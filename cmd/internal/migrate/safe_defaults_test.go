@@ -124,7 +124,7 @@ func TestUpgradeReport(t *testing.T) {
 		"oauthProvider: {name: p, issuer: 'https://idp', audiences: a, groupsClaim: groups}\nlistener: {host: localhost, oauthProvider: p}\n" +
 			"policy: {enableVhostPolicy: yes}\nvhost: [" + with(tenant, "a") + ", " + with(tenant, "b") + "]": `error: a login that names the group "staff"`,
 	} {
-		p := upgrade(t, "old.yaml", strings.ReplaceAll(text, "listener: {", "listener: {idleTimeoutSeconds: 16, ")+"\naddress: {pattern: '#', wholeBytes: 0}")
+		p := upgrade(t, "old.yaml", strings.ReplaceAll(text, "listener: {", "listener: {idleTimeoutSeconds: 16, ")+"\naddress: {pattern: '#', wholeBytes: 0, withoutReceiver: pause}")
 		if got := strings.Join(append(p.Notice, p.Blockers...), "\n") + p.Mistakes.Error(); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s\ngot %q, want %q", text, got, want)
 		}

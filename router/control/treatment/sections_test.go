@@ -126,7 +126,7 @@ func TestRules_TopicsAndSubscriptions(t *testing.T) {
 		hidden(subscription.Spec{Address: "q/#"}):             {forward.Multicast, unset, false, false, true},
 	} {
 		x, explicit := r.Explicit(name)
-		if got := (result{x.Distribution, x.Priority, x.Topic, x.Redeliver, explicit}); got != want {
+		if got := (result{x.Distribution, int(x.Priority), x.Topic, x.Redeliver, explicit}); got != want {
 			t.Errorf("%s: got %+v, want %+v", name.Key(), got, want)
 		}
 	}

@@ -10,14 +10,18 @@ import "sync/atomic"
 // holders four fifths.
 //
 // A full budget leaves the holders small shares. That is the operator's choice only where wholeBytes is set, so other addresses
-// gather a message that is large for the pool only while less than two fifths of the budget are in use.
+// gather a message that is large for the pool only within the first half of the budget, less backlogReserve.
 
 const (
 	// A holder, or a group, may have this many times the budget that remains.
 	holderGatherFactor = 2
 	groupGatherFactor  = 4
-	// A message is large for a pool if it exceeds this fraction of the limit, which is a 64th of the router's memoryLimit.
+	// A message is large for a pool if it exceeds this fraction of the limit, which is about a 64th of the router's memoryLimit,
+	// and also minLargeMessage.
 	largeMessageDivisor = 40
+	minLargeMessage     = 1 << 20
+	// backlogReserve protects small pools, in which a holder's share is only a few megabytes to begin with.
+	backlogReserve = 10 << 20
 	// gatherWithoutLimit is the budget in bytes of a pool without a limit.
 	gatherWithoutLimit = 2 << 30
 )
@@ -80,10 +84,10 @@ func (h *Holder) GatherRoom() int64 {
 func (h *Holder) DefaultGatherRoom(size int64) int64 {
 	room := h.GatherRoom()
 	p := h.Pool().orProcess()
-	if h == nil || p.Limit() == 0 || size <= p.Limit()/largeMessageDivisor {
+	if h == nil || p.Limit() == 0 || size <= max(p.Limit()/largeMessageDivisor, minLargeMessage) {
 		return room
 	}
-	return min(room, p.gatherLimit()/5*2-p.gathered.total.Load())
+	return min(room, p.gatherLimit()/2-backlogReserve-p.gathered.total.Load())
 }
 
 // gatherLimit returns the size of the budget for gathered messages.

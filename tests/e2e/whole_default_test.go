@@ -84,3 +84,30 @@ func TestWholeDefault_DiffersFromZeroInAMesh(t *testing.T) {
 		}
 	})(t)
 }
+
+// A sender above half of its memory share has small jobs of several frames gathered. They are accepted like jobs of one frame.
+func TestWholeDefault_SmallJobIsAcceptedWhenMemoryIsTight(t *testing.T) {
+	for quarters, accepted := range map[int64]bool{3: true, 6: false} {
+		bubbles(func(t *testing.T) {
+			r := bubble.New(t, withAddressQ(t, 128<<20, "workQueue: yes\nacceptWhen: queued"))
+			in, out := r.Receiver("in", "q", 0), r.Sender("out", "q")
+			holder := r.Incoming(0).Conn().Holder()
+			tight := r.Memory().Share() * 5 / 8
+			beyond := r.Memory().Share()*quarters/4 - tight // reserved, so that the router goes on reading
+			holder.Charge(tight)
+			defer holder.Charge(-tight)
+			holder.Reserve(beyond)
+			defer holder.Reserve(-beyond)
+			job := peer.Message(make([]byte, 10_000))
+			out.Write(peer.With(peer.More(peer.Transfer(0, 0)), job[:5000]))
+			out.Write(peer.With(peer.Next(0), job[5000:]))
+			wait(1)
+			if got := len(out.All("disposition state=accepted")) == 1; got != accepted {
+				t.Errorf("at %d quarters of the share, the job is accepted: %t", quarters, got)
+			}
+			in.Write(peer.Flow(0, 0, 1))
+			in.Until("the job", "transfer !more")
+			in.Write(peer.Accept(0))
+		})(t)
+	}
+}

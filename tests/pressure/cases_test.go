@@ -25,7 +25,7 @@ func TestManyStreamsToOneReceiverAreBounded(t *testing.T) {
 	rig.Parallel(t)
 	senders := sized(200, 60)
 	size := int64(sized(64<<20, 16<<20))
-	b := harness.Start(t, harness.Listeners("sessionBytes: 256Ki"))
+	b := harness.Start(t, harness.Listeners("sessionBytes: 256Ki")+streamAll)
 	slow := dial(t, b.Addr(), raw.Options{ReadBuffer: 32 << 10})
 	in := receiver(t, slow.MustSession(), "q", raw.ReceiverOptions{Credit: uint32(senders)})
 	slow.Pause()

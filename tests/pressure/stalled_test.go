@@ -23,12 +23,15 @@ func TestStalledStreamsStayWithinTheirWindows(t *testing.T) {
 	})
 }
 
+// streamAll is the section for tests whose bounds are those of streamed messages.
+const streamAll = "address {\n pattern: #\n wholeBytes: 0\n}\n"
+
 // stallStreams checks the formula of sizing.md, in which a session's first window has 256 frames.
 func stallStreams(t *testing.T, config string, frameSize, maxBuffers int64) {
 	const streams, size = 8, 100_000_000
 	window := 256 * frameSize
 	const inSessions = `sluice_stage_bytes{stage="session"}`
-	b := harness.Start(t, config)
+	b := harness.Start(t, config+streamAll)
 	var wg sync.WaitGroup
 	t.Cleanup(wg.Wait)
 	var conns []*raw.Conn

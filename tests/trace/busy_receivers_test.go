@@ -78,7 +78,7 @@ func TestPathsToAReceiverOfALargeMessage(t *testing.T) {
 		m.Settle()
 		rest, w := io.Pipe()
 		t.Cleanup(func() { _ = w.Close() })
-		go func() { _ = out.Stream(8<<20, io.MultiReader(bytes.NewReader(make([]byte, 2<<20)), rest), true) }()
+		go func() { _ = out.Stream(8<<20, io.MultiReader(bytes.NewReader(make([]byte, 6<<20)), rest), true) }()
 		time.Sleep(3500 * time.Millisecond)
 		wantVerdict(t, a, "large", "worker", "waits: it is receiving a large message")
 	})

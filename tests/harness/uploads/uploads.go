@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	streamed = flag.Bool("uploads.streamed", false, "leave wholeBytes out of the tests of broken uploads")
+	streamed = flag.Bool("uploads.streamed", false, "set wholeBytes: 0 in the tests of broken uploads")
 	patience = flag.Duration("uploads.timeout", harness.Patience, "how long the tests of broken uploads wait for a message")
 )
 
@@ -52,7 +52,7 @@ const (
 	jobs  = "jobs"
 	topic = "news/today"
 
-	// forwardTime lets the beginning of a streamed message reach the receiver. With wholeBytes, there is no event to wait for.
+	// forwardTime lets the beginning of a streamed message reach the receiver. For a gathered one, there is no event to wait for.
 	forwardTime = 500 * time.Millisecond
 )
 
@@ -117,13 +117,13 @@ type run struct {
 }
 
 func start(t *testing.T, receiver Receiver, address string) *run {
-	whole := "wholeBytes: 32Mi"
+	jobs, news := "", "wholeBytes: 32Mi" // the default at a topic is below the largest message
 	if *streamed {
-		whole = ""
+		jobs, news = "wholeBytes: 0", "wholeBytes: 0"
 	}
 	plan := harness.Line(1).WithEdge("E1", "A").WithEdge("E2", "A")
 	plan.Proxied, plan.Self = true, "memoryLimit: 512Mi\nstuckDeliverySeconds: 3\nshutdownTimeoutSeconds: 0"
-	plan.Entities = fmt.Sprintf("address {\nprefix: jobs\nworkQueue: yes\n%s\n}\naddress {\nprefix: news\ndistribution: topic\n%[1]s\n}\n", whole)
+	plan.Entities = fmt.Sprintf("address {\nprefix: jobs\nworkQueue: yes\n%s\n}\naddress {\nprefix: news\ndistribution: topic\n%s\n}\n", jobs, news)
 	r := &run{t: t, mesh: harness.StartMesh(t, plan), address: address, sent: map[string]bool{}, received: map[string]bool{}}
 	r.awaitTrunks()
 	r.sizes = receiver(t, "amqp://"+r.mesh.Addr("E2"), address)

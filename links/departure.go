@@ -53,6 +53,13 @@ func (s *Sender) nextDeparture() settle.Departure {
 	return settle.DepartedDuring
 }
 
+// onlyPrefetched reports whether the consumer has left in good order, and has probably not reached the copy's messages. That is
+// no failure of theirs. A consumer that has never given an outcome has failed on its oldest message.
+func (c *Copy) onlyPrefetched() bool {
+	exit := c.to.exit
+	return c.keep == KeepForDeparture && (exit == settle.ExitClean || (exit == settle.ExitSilent && c.departure == settle.DepartedBefore))
+}
+
 // A partingRelease is a range of messages that a consumer has released, perhaps only because it is closing. Proton releases the
 // messages that arrive after the application has closed its link, and writes those outcomes just before the detach.
 type partingRelease struct {
@@ -104,6 +111,18 @@ func (c *Copy) reportedDeparture(outcome *messaging.DeliveryState) settle.Depart
 // for a receiver. If the frames stayed in the session, they could fill the memory that the connection's other links need.
 func (r *Receiver) ignoresBudget() bool {
 	return r.SharesConnection() && r.forward.HoldsMessages()
+}
+
+// resumeSibling is called for a new link. If the connection had only one other, that link may be paused and have to ignore its
+// budget now.
+func (r *Receiver) resumeSibling() {
+	if c := r.Conn(); c.IncomingLinks() == 2 {
+		c.Backlogged(func(l transport.Link) {
+			if sibling, ok := l.(*Receiver); ok {
+				sibling.GateChanged(c)
+			}
+		})
+	}
 }
 
 // SharesConnection reports whether the peer has other links on which it sends. It is called under the lock of the link's

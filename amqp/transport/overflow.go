@@ -121,6 +121,15 @@ func (e *Endpoint) countLink(n int) {
 	}
 }
 
+// Backlogged calls f for each link of the connection that has frames which it has not pulled.
+func (c *Conn) Backlogged(f func(Link)) {
+	c.Sessions(func(s *Session) {
+		for e := range s.backlogged {
+			f(e.link)
+		}
+	})
+}
+
 // IncomingLinks returns the number of links on which the peer sends, in all sessions.
 func (c *Conn) IncomingLinks() int { return int(c.incoming) }
 

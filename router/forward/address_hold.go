@@ -10,9 +10,9 @@ import (
 // receiver has left (Treatment.Outlasts). It keeps the messages that it has sent until they are settled (links/departure.go),
 // and while there is no receiver it "holds" messages in its queues.
 //
-// Both happen only at the sender's router, and only for a client's link to this address. The link's credit bounds the number
-// of held messages, and the link has nowhere else to send. They are released when it ends, since a requester that has given up
-// must not have its requests run later.
+// Both happen only at the sender's router, and only for a client's link to this address. Such a link has nowhere else to
+// send, and gets no more credit meanwhile. Its messages are released when it ends, since a requester that has given up must not
+// have its requests run later.
 
 // alwaysHeldBytes is how much a link may have waiting whatever else fills its address and its connection.
 const alwaysHeldBytes = 64 << 10
@@ -89,6 +89,18 @@ func (a lockedAddress) hold(batch []*links.Delivery, by *transport.Conn) (unrout
 		a.distributor().forward(a, d, by)
 	}
 	return unrouted
+}
+
+// holdAgain requeues or drops a message that has come back to an address without destinations. Unlike rematch, it does not check
+// the held messages again, which would take quadratic time when a receiver leaves with many.
+func (a lockedAddress) holdAgain(d *links.Delivery, by *transport.Conn) {
+	switch e := newEntry(d); {
+	case d.Round() == links.RoundFinal || a.waitsWithoutReceiver(d):
+		a.requeueReviewed([]entry{e}, by)
+	case !a.dropExpiredOrAborted(e, by):
+		a.remote.noteReturned(a.queueOf(d), 1)
+		a.waits.dropLater(e, causeNoReceiver)
+	}
 }
 
 // releaseHeld gives up the held messages for which selects returns true. The caller must release the lock with unlock.

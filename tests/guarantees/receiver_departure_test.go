@@ -284,12 +284,12 @@ func TestDeparture_WaitingStopsNoOtherLink(t *testing.T) {
 				w := r.worker(r.far, jobs, 0, 0)
 				s := r.readySender(r.near, jobs)
 				s.answersDrain = never
-				if c.shared {
-					s.session.attach(amqptest.Sending("other", 1, orders))
-				}
 				w.close()
 				r.sleep(tick)
 				s.send(c.messages)
+				if r.sleep(time.Second); c.shared {
+					s.session.attach(amqptest.Sending("other", 1, orders))
+				}
 				r.sleep(5 * time.Second)
 				waiting := c.messages - r.outcomes(messaging.StateReleased)
 				if waiting < c.least || waiting > c.most {
@@ -299,4 +299,49 @@ func TestDeparture_WaitingStopsNoOtherLink(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A receiver leaves with the messages of two senders, of which one has left too.
+func TestDeparture_OnlyAttachedSendersWait(t *testing.T) {
+	onEachPath(t, cell{size: small}, func(r *run) {
+		w := r.hoarder(10)
+		r.readySender(r.near, jobs).send(5)
+		r.awaitReceived(timeout, 5, w)
+		gone := r.readySender(r.near, jobs)
+		gone.autoClose = true
+		gone.send(5)
+		r.awaitReceived(timeout, 10, w)
+		r.sleep(propagation)
+		w.conn.abort()
+		r.sleep(propagation)
+		r.wantNext(r.messages[:5])
+	})
+}
+
+// Messages that a consumer has only prefetched do not count as failed attempts.
+func TestDeparture_PrefetchIsNoFailure(t *testing.T) {
+	executeWithoutLedger(t, cell{path: paths[0], size: small}, func(r *run) {
+		w := r.hoarder(5)
+		r.readySender(r.near, jobs).send(5)
+		r.awaitReceived(timeout, 5, w)
+		w.finishJob()
+		w.close()
+		r.sleep(2 * sweepInterval)
+		if n := r.near.router.Inside().Balance().FailedAttempts; n != 0 {
+			r.Errorf("%d attempts have failed", n)
+		}
+	})
+}
+
+// Gathered messages that are kept count towards their sender's quota, so they leave the memory for gathering to others.
+func TestDeparture_KeepsFewGatheredMessages(t *testing.T) {
+	executeWithoutLedger(t, cell{path: paths[0], size: size{bytes: 1 << 20}}, func(r *run) {
+		r.near.router.Memory().SetLimit(64 << 20)
+		w := r.hoarder(12)
+		r.readySender(r.near, jobs).send(12)
+		r.awaitReceived(timeout, 12, w)
+		if kept := r.near.router.Address(jobs).View().Retained; kept == 0 || kept > 6<<20 {
+			r.Errorf("%d bytes are kept, want about a quarter of a quota of 16 MiB", kept)
+		}
+	})
 }

@@ -28,7 +28,7 @@ var (
 	}
 )
 
-// defaultChanges are the safer defaults that differ from both Qpid Dispatch and sluice 0.8. The report gives the line that
+// defaultChanges are the safer defaults that differ from sluice 0.8, and from Qpid Dispatch where it has the feature. The report gives the line that
 // undoes each, but the new file does not get it.
 var defaultChanges = []difference{
 	{anyAddress((*config.Address).WholeBytesOmitted),
@@ -37,8 +37,12 @@ var defaultChanges = []difference{
 		"For the old default, set wholeBytes: 0 in each address section, and in one with the pattern # and the router's defaultDistribution."},
 	{anyAddress(func(a *config.Address) bool { return a.HoldsMessages() && !a.WorkQueue && !a.SingleActive }),
 		"The messages of a receiver that leaves go to the next receiver, and wait for one while their sender is attached. They can arrive twice.",
-		"To return them to their senders, set withoutReceiver: pause in each address section, and in one with the pattern # and " +
-			"the router's defaultDistribution."},
+		"To return them to their senders, set withoutReceiver: pause, which sluice 0.8 does not know, in each balanced or closest " +
+			"section that is no work queue, and in one with the pattern # and the router's defaultDistribution."},
+	{addresses(func(a *config.Address) bool { return (a.WorkQueue || a.SingleActive) && a.Retry == 0 }),
+		"A work queue tries a failing job for 300 s instead of about 4 s, and without a limit if giving up would lose it. " +
+			"A router that loses jobs when it stops exits with status 4.",
+		"If producers need a quick rejection, set retrySeconds: 1 in the section."},
 	{listeners(func(l *config.Listener) bool { return carriesClients(l) && l.IdleTimeoutOmitted }),
 		"A silent client is disconnected after 60 s, or 150 s with http, instead of 16 s. Busy workers stay connected, but a vanished client is noticed later.",
 		"For the old default, set idleTimeoutSeconds: 16 in the listener."},

@@ -90,7 +90,13 @@ type site struct {
 	quarkus       bool   // or that client
 }
 
-var defaultLimits = config.Default("test").Listeners[0].Limits
+// defaultLimits are those of a router without a file. They apply to the connections between routers too, so the frame size is
+// fixed instead of being chosen for each client.
+var defaultLimits = func() config.Limits {
+	l := config.Default("test").Listeners[0].Limits
+	l.MaxFrameSize = 64 << 10
+	return l
+}()
 
 func (p path) options() bubble.Options {
 	balanced, multicast, fallback := config.DefaultAddress(), config.DefaultAddress(), config.DefaultAddress()

@@ -247,7 +247,7 @@ address:
   redeliver: []
   multicastPatienceSeconds: []
   stallTimeoutSeconds: []
-  withoutReceiver: ["wait", "release"]
+  withoutReceiver: ["wait", "pause", "release"]
   workQueue: []
   singleActive: []
   retrySeconds: []

@@ -15,6 +15,15 @@ func (b *Binary) Pause() { b.Signal(syscall.SIGSTOP) }
 // Resume undoes Pause.
 func (b *Binary) Resume() { b.Signal(syscall.SIGCONT) }
 
+// Suspend freezes the process of cmd until resume is called.
+func Suspend(t testing.TB, cmd *exec.Cmd) (resume func()) {
+	t.Helper()
+	if err := cmd.Process.Signal(syscall.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	return func() { _ = cmd.Process.Signal(syscall.SIGCONT) } // it may have been killed
+}
+
 // DescriptorLimit returns the number of files that this process may open.
 func DescriptorLimit(t testing.TB) int {
 	t.Helper()

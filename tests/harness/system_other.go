@@ -20,6 +20,12 @@ func (b *Binary) Pause() { NeedLinux(b.t, "SIGSTOP") }
 // Resume skips the test.
 func (b *Binary) Resume() { NeedLinux(b.t, "SIGCONT") }
 
+// Suspend skips the test.
+func Suspend(t testing.TB, _ *exec.Cmd) (resume func()) {
+	NeedLinux(t, "SIGSTOP")
+	return nil
+}
+
 // DescriptorLimit skips the test.
 func DescriptorLimit(t testing.TB) int {
 	NeedLinux(t, "the limit on open files")

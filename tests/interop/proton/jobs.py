@@ -1,5 +1,9 @@
-"""The Proton producer of TestApplications_WorkQueue in tests/java. It ignores outcomes, which is the default."""
+"""The Proton producer of TestApplications_WorkQueue in tests/java. It ignores outcomes, which is the default.
+
+TestDefaultsKeepMessages also runs it as a consumer.
+"""
 import os
+import signal
 import sys
 import threading
 
@@ -7,7 +11,8 @@ from proton import Message
 from proton.handlers import MessagingHandler
 from proton.reactor import ApplicationEvent, Container, EventInjector
 
-TARGET = os.environ["APP_TARGET"]
+SOURCE = os.environ.get("APP_SOURCE")
+TARGET = os.environ.get("APP_TARGET")
 
 
 class Producer(MessagingHandler):
@@ -31,4 +36,20 @@ class Producer(MessagingHandler):
         self.senders[link].send(Message(address=TARGET, body=body))
 
 
-Container(Producer()).run()
+class Consumer(MessagingHandler):
+    def on_start(self, event):
+        self.connection = event.container.connect(os.environ["APP_URL"])
+        event.container.create_receiver(self.connection, SOURCE)
+        self.signals = EventInjector()
+        event.container.selectable(self.signals)
+        signal.signal(signal.SIGTERM, lambda *_: self.signals.trigger(ApplicationEvent("stop")))
+
+    def on_message(self, event):
+        print(f"received {event.message.body}", flush=True)
+
+    def on_stop(self, event):
+        self.connection.close()
+        self.signals.close()
+
+
+Container(Consumer() if SOURCE else Producer()).run()

@@ -117,7 +117,7 @@ func TestAbortedMessages(t *testing.T) {
 				before, _ := proxy.Bytes()
 				lost, err := raw.Dial(addr, raw.Options{})
 				must(t, err)
-				half := bytes.NewReader(make([]byte, 6<<20)) // more than the router gathers
+				half := bytes.NewReader(make([]byte, 6<<20))                                                // more than the router gathers
 				_ = lost.MustSession().MustSender(address, raw.SenderOptions{}).Stream(12<<20, half, false) // fails halfway
 				if !harness.Eventually(harness.Patience, func() bool { n, _ := proxy.Bytes(); return n-before > 1<<20 }) {
 					t.Fatal("the message does not reach the broker")

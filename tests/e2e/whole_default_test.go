@@ -6,7 +6,6 @@ import (
 
 	peer "sluice/amqp/amqptest"
 	"sluice/router/control/config"
-	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
 )
 
@@ -39,8 +38,8 @@ func TestWholeDefault_StalledSenderIsAProblem(t *testing.T) {
 		uploadTo(in, out, peer.Settled(0, 0), peer.Message(make([]byte, 300_000)))
 		wait(30)
 		wantRootProblems(n, "while the sender is silent", "waiting-stream q [camera]")
-		if p := from.Inside().Problems()[0]; p.Kind != measure.WaitingStream || !strings.Contains(p.Advice, "wholeBytes: 0") {
-			n.T.Errorf("%s has the advice %q", p.Kind, p.Advice)
+		if list := from.Inside().Problems(); len(list) != 1 || !strings.Contains(list[0].Advice, "wholeBytes: 0") {
+			n.T.Errorf("the sender's router has the problems %+v", list)
 		}
 		out.Write(peer.Next(0))
 		wait(1)

@@ -24,14 +24,15 @@ func TestSessionSiblings_FastLinkGoesOn(t *testing.T) {
 	for _, largeFirst := range []bool{true, false} {
 		for _, settled := range []bool{false, true} {
 			name := fmt.Sprintf("largeFirst=%v/settled=%v", largeFirst, settled)
-			t.Run("initialCredit=1/"+name, func(t *testing.T) { siblings(t, "initialCredit: 1", 1<<20, largeFirst, settled) })
-			t.Run("defaults/"+name, func(t *testing.T) { siblings(t, "", 64<<10, largeFirst, settled) })
+			t.Run("initialCredit=1/"+name, func(t *testing.T) { siblings(t, "initialCredit: 1", "", 1<<20, largeFirst, settled) })
+			t.Run("streamed/"+name, func(t *testing.T) { siblings(t, "initialCredit: 1", streamAll, 1<<20, largeFirst, settled) })
+			t.Run("defaults/"+name, func(t *testing.T) { siblings(t, "", "", 64<<10, largeFirst, settled) })
 		}
 	}
 }
 
-func siblings(t *testing.T, listener string, large int, largeFirst, settled bool) {
-	b := harness.Start(t, harness.Listeners(listener))
+func siblings(t *testing.T, listener, sections string, large int, largeFirst, settled bool) {
+	b := harness.Start(t, harness.Listeners(listener)+sections)
 	slow := dial(t, b.Addr(), raw.Options{ReadBuffer: 16 << 10})
 	receiver(t, slow.MustSession(), "slow", raw.ReceiverOptions{Credit: 1000})
 	slow.Pause()
@@ -59,7 +60,9 @@ func siblings(t *testing.T, listener string, large int, largeFirst, settled bool
 		if large > high {
 			// A stream stays paused down to the low watermark, and the socket may take some bytes after the link has filled.
 			b.WaitMetric(outgoing, "a full link", func(v float64) bool { return v > low })
-			b.WaitMetric("sluice_links_held", "a paused stream", is(1))
+			if sections == streamAll {
+				b.WaitMetric("sluice_links_held", "a paused stream", is(1))
+			}
 		} else {
 			b.WaitMetric(outgoing, "a full link", func(v float64) bool { return v >= high })
 			b.WaitMetric("sluice_deliveries_waiting", "messages behind the full link", func(v float64) bool { return v >= 1 })

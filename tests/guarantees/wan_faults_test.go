@@ -244,6 +244,8 @@ func TestDeadConnectionCountsLosses(t *testing.T) {
 				c.stall(r.link, time.Hour)
 				r.steady(s, w, 5*time.Second)
 				r.sleep(config.RouterIdleTimeout)
+				s.close() // which ends the wait of the messages that had not left
+				r.sleep(2 * sweepInterval)
 				// A message whose outcome was lost counts too.
 				if n := r.tally(); n.lost == 0 || n.dropped < n.lost || n.dropped > len(r.messages) {
 					r.Errorf("%d lost, %d counted: %s", n.lost, n.dropped, r.status())
@@ -281,7 +283,9 @@ func TestFailover(t *testing.T) {
 						r.Errorf("want %v to %v", c.helloMaxAge, c.limit)
 					}
 					r.checkOrder(w)
-					r.lossy = true
+					for _, m := range r.messages {
+						m.retries = 1 // its outcome may have been lost with the connection
+					}
 					r.windDown()
 					r.checkLedger()
 				})

@@ -20,7 +20,10 @@ const alwaysHeldBytes = 64 << 10
 // outlasts reports whether the rules of this file apply. A work queue has its own, and the other addresses that are left out
 // have somewhere else to send a message.
 func (a lockedAddress) outlasts() bool {
-	return a.Outlasts && !a.WorkQueue && a.twin.Load() == nil && !a.Spreads() && !a.implicit().hasSubscribers()
+	if !a.Outlasts || a.WorkQueue || a.multicasts() { // another router may have announced the address as multicast
+		return false
+	}
+	return a.twin.Load() == nil && !a.Spreads() && !a.implicit().hasSubscribers()
 }
 
 // isDirect reports whether a client has sent d on a link with a target, for one receiver.

@@ -28,17 +28,20 @@ var (
 	}
 )
 
+// catchAll completes the advice to add a section for all addresses.
+const catchAll = ". If the file sets defaultDistribution, give that section the same distribution."
+
 // defaultChanges are the safer defaults that differ from sluice 0.8, and from Qpid Dispatch where it has the feature. The report gives the line that
 // undoes each, but the new file does not get it.
 var defaultChanges = []difference{
 	{anyAddress((*config.Address).WholeBytesOmitted),
 		"A message of up to 4 MiB, or 32 MiB at a work queue, is forwarded only when it is complete. A broken upload no longer " +
 			"reaches receivers, but they cannot read a message while it is being sent.",
-		"For the old default, set wholeBytes: 0 in each address section, and in one with the pattern # and the router's defaultDistribution."},
+		"For the old default, set wholeBytes: 0 in each address section, and in one with the pattern #" + catchAll},
 	{anyAddress(func(a *config.Address) bool { return a.HoldsMessages() && !a.WorkQueue && !a.SingleActive }),
 		"The messages of a receiver that leaves go to the next receiver, and wait for one while their sender is attached. They can arrive twice.",
 		"To return them to their senders, set withoutReceiver: pause, which sluice 0.8 does not know, in each balanced or closest " +
-			"section that is no work queue, and in one with the pattern # and the router's defaultDistribution."},
+			"section that is no work queue, and in one with the pattern #" + catchAll},
 	{addresses(func(a *config.Address) bool { return (a.WorkQueue || a.SingleActive) && a.Retry == 0 }),
 		"A work queue tries a failing job for 300 s instead of about 4 s, and without a limit if giving up would lose it. " +
 			"A router that loses jobs when it stops exits with status 4.",

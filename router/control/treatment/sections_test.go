@@ -132,6 +132,17 @@ func TestRules_TopicsAndSubscriptions(t *testing.T) {
 	}
 }
 
+// A section for all addresses fixes their distribution only if it names one.
+func TestRules_GeneralSection(t *testing.T) {
+	for section, want := range map[string]bool{
+		"pattern: #\nwholeBytes: 0": false, "pattern: #\ndistribution: balanced": true, "prefix: a\nwholeBytes: 0": true,
+	} {
+		if _, explicit := FromConfig(load(t, "address {\n"+section+"\n}\n")).Explicit(mobile("a")); explicit != want {
+			t.Errorf("%q: explicit is %t", section, explicit)
+		}
+	}
+}
+
 func TestDescribed_WithoutAName(t *testing.T) {
 	if got := described(4, &config.Address{Pattern: "a/#"}); got != "another address entity, with the identity 4, has the pattern 'a/#'" {
 		t.Error(got)

@@ -53,7 +53,8 @@ func (m *managing) closeConnection(ctx context.Context) error {
 	}
 	text := "closed the connection of " + who
 	if unsettled > 0 {
-		text += "; " + command.PluralOf(int(unsettled), "unsettled message went back to its sender", "unsettled messages went back to their senders") + " (or to other receivers, if the address has redeliver: yes)"
+		text += "; " + command.PluralOf(int(unsettled), "unsettled message goes to the next receiver, or back to its sender",
+			"unsettled messages go to the next receiver, or back to their senders")
 	}
 	return m.say(text)
 }

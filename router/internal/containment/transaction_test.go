@@ -82,6 +82,10 @@ func provokeTransaction(t *testing.T, ending string) bool {
 	}
 	time.Sleep(time.Second)
 	delivered = delivered || len(consumer.All("transfer")) > 0
+	successor := r.Receiver("successor", "in", 0)
+	if successor.Write(amqptest.Flow(0, 0, 1)); len(successor.All("transfer")) > 0 {
+		successor.Write(amqptest.Settle(0, messaging.Released))
+	}
 	var outcome frames.Disposition
 	producer.Until("the message of another client gets its outcome", "disposition").Decode(&outcome)
 	if acknowledged := outcome.State.Kind == messaging.StateAccepted; acknowledged != delivered || delivered && ending != "commit" {

@@ -173,9 +173,12 @@ func (m *mixed) checkReceipts(s *subscription, msg *message) {
 	if !s.wants(msg.template) {
 		m.violation("misrouted", "%s", m.describe(msg))
 	}
+	// An implicit topic is an ordinary address while it has no subscribers, and so is an exchange at all routers but its own.
+	direct := !msg.sender.anonymous() && !msg.sender.presettled
+	keeps := s.keeps(msg) || (direct && s.kind == implicitKind && s.source.competing)
 	allowed := 1
 	for _, c := range receipts {
-		if (s.keeps(msg) || c.polls) && c.vanished(msg.sentAt) {
+		if (keeps || c.polls) && c.vanished(msg.sentAt) {
 			allowed++
 		}
 	}
@@ -191,7 +194,7 @@ func (m *mixed) checkReceipts(s *subscription, msg *message) {
 		allowed++
 	}
 	// While routers disagree on the routes, copies of a multicast can take two paths.
-	repeatsInOutage := s.keeps(msg) || !s.source.competing && s.kind.fansOut()
+	repeatsInOutage := keeps || (direct && s.kind == exchangeKind) || !s.source.competing && s.kind.fansOut()
 	if len(receipts) > allowed && (!repeatsInOutage || !m.inOutage(msg)) {
 		m.violation("duplicate", "%s", m.describe(msg))
 	}

@@ -28,6 +28,7 @@ type request struct {
 	description   string
 	began, sentAt time.Time
 	answered      bool
+	sender        *sender
 }
 
 // failFast is a prefix with withoutReceiver: release.
@@ -97,6 +98,7 @@ func (m *mixed) subscribeThenSend() {
 	replies := ledger.senderOn(attach(server, amqptest.Sending("replies", 0, replyTarget)))
 	receive(attach(server, amqptest.Receiving("requests", 1, service)), func(*message) { replies.sendWith(1, reply) })
 	out := ledger.senderOn(attach(client, amqptest.Sending("requests", 0, target)))
+	r.sender = out
 	out.size, out.presettled, replies.size = size, oneIn(3), 100
 
 	m.after(2*m.propagation(), func() {
@@ -124,6 +126,7 @@ func (m *mixed) checkRequests() {
 		// After a stall the service may be unknown still.
 		stalled := slices.ContainsFunc(m.network.stalls, func(p *period) bool { return p.overlaps(r.began, asked) })
 		if stalled || m.disrupted(r.began, asked.Add(3*m.propagation())) {
+			r.sender.close() // its request may be waiting for a service that the fault has ended
 			continue
 		}
 		if !m.eventually(timeout, func() bool { return r.answered }) {

@@ -275,10 +275,20 @@ func TestCredit_SurvivesRouters(t *testing.T) {
 }
 
 // A consumer that changes its router again and again gets messages in their order, but
-// for a few.
+// for a few. Where the backlog outlasts the consumer, the one message that a router sends ahead of
+// credit can return after the move.
 func TestCredit_OrderWhenTheConsumerMoves(t *testing.T) {
 	rig.Parallel(t)
-	m := start(t, harness.Line(3))
+	const moves = 100
+	for setting, mostLate := range map[string]int{"withoutReceiver: pause": 5, "withoutReceiver: wait": moves} {
+		t.Run(setting, func(t *testing.T) { moveConsumer(t, setting, moves, mostLate) })
+	}
+}
+
+func moveConsumer(t *testing.T, setting string, moves, mostLate int) {
+	plan := harness.Line(3)
+	plan.Entities = "address {\n prefix: q\n " + setting + "\n}\n"
+	m := start(t, plan)
 	sessions := map[string]*raw.Session{}
 	for _, name := range m.Names() {
 		sessions[name] = session(t, m.Addr(name))
@@ -297,7 +307,6 @@ func TestCredit_OrderWhenTheConsumerMoves(t *testing.T) {
 		last = max(last, n)
 	}
 	var out *raw.Sender
-	const moves = 100
 	for i := range moves {
 		in := receiver(t, sessions[m.Names()[i%3]], "q", raw.ReceiverOptions{Frame: take})
 		in.AddCredit(100)
@@ -311,7 +320,7 @@ func TestCredit_OrderWhenTheConsumerMoves(t *testing.T) {
 	mu.Lock()
 	defer mu.Unlock()
 	report(t, "a consumer moved %d times: %d of %d messages came behind newer ones; outcomes %+v", moves, late, len(came), out.Result())
-	if late > 5 {
+	if late > mostLate {
 		t.Errorf("%d messages came behind newer ones", late)
 	}
 }

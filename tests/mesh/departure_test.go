@@ -10,12 +10,14 @@ import (
 	"sluice/tests/raw"
 )
 
-// What a receiver had and did not settle when it leaves is reported as modified
+// With withoutReceiver: pause, what a receiver had and did not settle when it leaves is reported as modified
 // with delivery-failed: all of it if it is lost, and otherwise the oldest; what it was not sent goes to
 // another receiver, wherever that is, or back as released.
 func TestReceiverLeavesAcrossHops(t *testing.T) {
 	t.Parallel()
-	m := line(t)
+	plan := harness.Line(4)
+	plan.Entities = "address {\n prefix: leave\n withoutReceiver: pause\n}\n"
+	m := start(t, plan)
 	hops(t, m, func(t *testing.T, at string) {
 		for how, leave := range map[string]func(in *inbox, c *raw.Conn){
 			"detach": func(in *inbox, c *raw.Conn) { in.Detach() },

@@ -28,10 +28,12 @@ func (a lockedAddress) outlasts() bool {
 
 // isDirect reports whether a client has sent d on a link with a target, for one receiver.
 func isDirect(d *links.Delivery) bool {
-	r := d.From()
+	if r := d.From(); !isClient(r.Peer()) || r.Anonymous() {
+		return false
+	}
 	forked := d.Shares() > 0 || d.IsBranch()
 	retriedElsewhere := d.AwaitsBroker() || d.Posting() != nil || d.FromTransaction()
-	return isClient(r.Peer()) && !r.Anonymous() && !forked && !retriedElsewhere && !sentToTopic(d)
+	return !forked && !retriedElsewhere && !sentToTopic(d)
 }
 
 // protects reports whether d should go to another receiver if the one behind dest leaves without settling it.

@@ -40,6 +40,7 @@ func (r *Receiver) rejectIfSilent(rule GatherRule) {
 		return
 	}
 	r.current.state = messageDiscarded
+	r.endCreditUse()
 	r.Drop(r.current.d, overLimit(fmt.Sprintf("the message made no progress for %v, while memory for large messages was short; %s",
 		time.Duration(rule.StallTimeout), r.stallRemedy())))
 }

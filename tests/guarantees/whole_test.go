@@ -345,3 +345,20 @@ func TestLargeJobsFillTheLine(t *testing.T) {
 		})
 	}
 }
+
+// While an edge router gathers a message, the credit that it has taken fetches no second one from a broker.
+func TestWhole_GatheringKeepsTheCredit(t *testing.T) {
+	p := path{routers: []string{"A", "B", "E"}, broker: paths[5].broker, bandwidth: 100e6}
+	execute(t, cell{path: p, size: size{bytes: 1 << 20}, rtt: shortRTT}, func(r *run) {
+		w := r.worker(r.far, jobs, 0, 0)
+		s := r.readySender(r.near, jobs)
+		s.send(5)
+		r.await(timeout, "the broker", func() bool { return s.sent == 5 && !s.waiting() })
+		w.grant(1, false)
+		r.awaitReceived(timeout, 1, w)
+		r.sleep(time.Second)
+		if left := r.tally().stored; left != 4 || r.requeued != 0 {
+			r.Errorf("the broker has %d messages left, want 4, and has got %d back", left, r.requeued)
+		}
+	})
+}

@@ -244,13 +244,17 @@ func (m *mixed) checkTransactions() {
 	if b.conn != nil && !m.eventually(timeout, func() bool { return len(b.open) == 0 }) {
 		m.violation("transaction left open", "%d at the broker", len(b.open))
 	}
+	want := map[string]int{} // the router may give the message of a client that has crashed to the next one
 	for _, x := range b.clients {
-		want := 0
 		if inDoubt := x.answer == messaging.StateNone; x.ending == "commit" && (x.answer == messaging.StateAccepted || inDoubt && len(x.work) > 0 && b.stored[x.work[0]] > 0) {
-			want = 1
+			for _, name := range x.work {
+				want[name]++
+			}
 		}
+	}
+	for _, x := range b.clients {
 		for _, name := range x.work {
-			if b.stored[name] != want {
+			if b.stored[name] != want[name] {
 				m.violation("transaction not atomic", "%s is stored %d times after a %s that was %v", name, b.stored[name], x.ending, x.answer)
 			}
 		}

@@ -282,10 +282,15 @@ func TestFailover(t *testing.T) {
 					if r.Log("failover took", gap); gap > c.limit || gap < c.helloMaxAge {
 						r.Errorf("want %v to %v", c.helloMaxAge, c.limit)
 					}
-					r.checkOrder(w)
-					for _, m := range r.messages {
-						m.retries = 1 // its outcome may have been lost with the connection
+					// A message whose outcome was lost with the connection arrives again. First deliveries stay in order.
+					var first worker
+					for _, m := range w.received {
+						if m.retries == 0 {
+							first.received = append(first.received, m)
+						}
+						m.retries = 1
 					}
+					r.checkOrder(&first)
 					r.windDown()
 					r.checkLedger()
 				})

@@ -30,7 +30,7 @@ func TestReportOfAClosedConnection(t *testing.T) {
 			},
 		})
 		for line, want := range map[string]string{
-			"close 1":  "closed the connection of app; 3 unsettled messages went back",
+			"close 1":  "closed the connection of app; 3 unsettled messages go to the next receiver",
 			"close C2": "closed the connection of C2\nok",
 			"close 3":  "the router has no connection 3",
 			"close 4":  "403 Forbidden",

@@ -270,10 +270,14 @@ func TestFailover(t *testing.T) {
 		{topology{"edge-dead-standby", "E", "B", "A-B E=A E=A E-B"}, 0, 4 * time.Second},
 		{topology{"edge-down", "A", "E", "A-B E=A E-B"}, 0, 5 * time.Second},
 	} {
-		for _, prefetch := range []int{1, 1000} {
-			t.Run(fmt.Sprint(c.name, "/prefetch=", prefetch), func(t *testing.T) {
-				c.execute(t, cell{size: small}, 0, c.helloMaxAge, func(r faultRun) {
-					w := r.worker(r.far, jobs, prefetch, 0)
+		for _, v := range []struct {
+			prefetch        int
+			withoutReceiver string
+		}{{1, "wait"}, {1000, "wait"}, {1, "pause"}, {1000, "pause"}} {
+			t.Run(fmt.Sprint(c.name, "/prefetch=", v.prefetch, "/", v.withoutReceiver), func(t *testing.T) {
+				p := path{broker: func(o *bubble.Options) { o.Addresses[0].WithoutReceiver = v.withoutReceiver }}
+				c.execute(t, cell{path: p, size: small}, 0, c.helloMaxAge, func(r faultRun) {
+					w := r.worker(r.far, jobs, v.prefetch, 0)
 					r.sleep(propagation)
 					s := r.readySender(r.near, jobs)
 					r.steady(s, w, 3*time.Second)
@@ -282,15 +286,13 @@ func TestFailover(t *testing.T) {
 					if r.Log("failover took", gap); gap > c.limit || gap < c.helloMaxAge {
 						r.Errorf("want %v to %v", c.helloMaxAge, c.limit)
 					}
-					// A message whose outcome was lost with the connection arrives again. First deliveries stay in order.
-					var first worker
-					for _, m := range w.received {
-						if m.retries == 0 {
-							first.received = append(first.received, m)
+					if r.lossy = v.withoutReceiver == "pause"; r.lossy {
+						r.checkOrder(w)
+					} else { // the messages on the dead connection are sent again, perhaps behind newer ones
+						for _, m := range r.messages {
+							m.retries = 1
 						}
-						m.retries = 1
 					}
-					r.checkOrder(&first)
 					r.windDown()
 					r.checkLedger()
 				})

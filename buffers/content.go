@@ -465,6 +465,17 @@ func (c *Content) Detach(cur *Cursor, keep bool) {
 	c.mu.Unlock()
 }
 
+// Unshare ends one claim on a single message whose claims may end in any order, and on any goroutine. Each call of Attach(1) makes
+// such a claim, and a message that arrived whole starts with one, for its owner. The last claim releases the bytes.
+func (c *Content) Unshare() {
+	if !c.isWhole {
+		c.Detach(new(Cursor), false)
+	} else if c.readers.Add(-1) < 0 {
+		c.discard = true
+		c.whole[0].Release()
+	}
+}
+
 // sweep releases the leading pieces that no reader needs.
 func (c *Content) sweep() {
 	if len(c.pieces) > 0 && c.pieces[0].left == 0 {

@@ -90,6 +90,11 @@ var alarms = []alarm{
 	}, nil, []int{10, 20}},
 	{"SluiceAddressFull", map[string]string{`sluice_problem{instance="a",kind="full-address",name="orders",peer=""}`: "1x60 stale"}, []int{1, 60}, []int{0, 61}},
 	{"SluiceNoReceiver", map[string]string{`sluice_problem{instance="a",kind="no-receivers",name="mails",peer=""}`: "1x10 stale"}, []int{2, 10}, []int{1, 11}},
+	{"SluiceSubscriptionAbsent", map[string]string{
+		`sluice_subscription_absent_seconds{instance="a",name="billing"}`:  "10+60x4 stale",
+		`sluice_subscription_ends_in_seconds{instance="a",name="billing"}`: "290-60x4 stale",
+	}, []int{1, 4}, []int{0, 5}},
+	{"SluiceDeclaredSubscriptionAbsent", map[string]string{`sluice_subscription_absent_seconds{instance="a",name="billing"}`: "10+60x9 stale"}, []int{1, 9}, []int{0, 10}},
 	{"SluiceMemoryNearLimit", map[string]string{
 		`sluice_memory_bytes{instance="a",part="buffers"}`: "500x10 100x5",
 		`sluice_memory_bytes{instance="a",part="stacks"}`:  "450x15",

@@ -39,7 +39,7 @@ func exposition(t *testing.T) string {
 	var all strings.Builder
 	var problems []measure.Problem
 	for _, kind := range measure.ProblemKinds {
-		problems = append(problems, measure.Problem{Kind: kind, Name: "n", Peers: []string{"p"}, Part: "crl", Expires: time.Unix(1, 0)})
+		problems = append(problems, measure.Problem{Kind: kind, Name: "n", Peers: []string{"p"}, Part: "crl", Expires: time.Unix(1, 0), Ends: time.Unix(1, 0)})
 	}
 	for _, s := range []measure.Snapshot{
 		{ // a router that is alone

@@ -22,6 +22,8 @@ func TestUpgradeRemediesLoad(t *testing.T) {
 		{"withoutReceiver", queue + "address: {prefix: q, ingressPhase: 0, egressPhase: 2, %s}"},
 		{"withoutReceiver", queue + "address: {prefix: q, %s}"},
 		{"distribution stallTimeoutSeconds wholeBytes workQueue", "address: {prefix: q, %s}"},
+		{"keepSubscriptionSeconds", "address: {prefix: q, distribution: topic, %s}"},
+		{"keepSubscriptionSeconds", "address: {pattern: '#', %s}"},
 		{"acceptWhen retrySeconds", "address: {prefix: q, workQueue: true, %s}"},
 		{"capabilities", broker + "address: {prefix: q, waypoint: true}\nautoLink: {address: q, direction: out, connection: broker, %s}"},
 		{"direction", broker + "linkRoute: {prefix: q, connection: broker, %s}"},

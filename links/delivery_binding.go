@@ -8,11 +8,12 @@ import (
 
 // A binding says to which links a Delivery goes.
 type binding struct {
-	bound      bool        // destinations are known
-	streamLost bool        // a shared subscription has lost the stream, so the tally is not accepted (topic_loss.go)
-	tallied    atomic.Bool // of a branch: its parent has its outcome
+	bound      bool          // destinations are known
+	streamLost bool          // a shared subscription has lost the stream, so the tally is not accepted (topic_loss.go)
+	tallied    atomic.Uint64 // of a branch: a bit for each message whose outcome its parent has
 	copies     []*Copy
 	tally      tally
+	tallies    *runTallies // nil unless it is an unsettled run that has been forked
 }
 
 // bind binds c, the only copy.

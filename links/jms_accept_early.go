@@ -24,7 +24,7 @@ func (c *Copy) acceptEarly() {
 	s := c.to
 	switch {
 	case c.told != 0, c.d.presettled != 0, c.d.Fetched():
-	case !c.awaitsOutcome(): // the message is being sent again after a rollback
+	case !c.awaitsOutcome(): // the message is being sent again after a failure or a rollback
 		c.accepted = true
 	case s.awaitedOutcomes() <= maxAcceptedEarly:
 		c.resolveForReceiver(&messaging.Accepted)

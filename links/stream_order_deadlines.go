@@ -14,6 +14,7 @@ import (
 //   - A neighbouring router does not answer. Expire cuts it off, or aborts the message.
 //   - A part of the stream (the message at one address) is outside the agreed order, and may be in a deadlock with another
 //     stream. Expire aborts the message after the stall timeout, the time for which its address lets it make no progress.
+//     A displaced part is normally given up alone before that (stream_order_displaced.go).
 //   - A part waits for a worker (a receiver of an address that chooses one receiver) at one router, while a worker elsewhere
 //     is free. The address detects that with Stranded, and fetches the part back with Recall.
 //

@@ -3,6 +3,7 @@ package links
 import (
 	"slices"
 
+	"sluice/amqp/clock"
 	"sluice/amqp/transport"
 	"sluice/links/internal/totalorder"
 )
@@ -13,8 +14,8 @@ import (
 // exported names call its "place".
 //
 // At an address that chooses one receiver (a worker), the position ties the stream to the workers behind that sequencer. If
-// the stream has to go elsewhere, it is displaced: it is outside the agreed order, and may deadlock, until it gets a new
-// position or a worker begins it. Meanwhile a placeholder may keep its old position (stream_order_placeholder.go).
+// the stream has to go elsewhere, it is displaced: it is outside the agreed order until it gets a new position or a
+// worker begins it (stream_order_displaced.go). Meanwhile a placeholder may keep its old position (stream_order_placeholder.go).
 //
 // In this file, by is the connection whose lock the caller holds; it may be nil.
 
@@ -26,6 +27,7 @@ type streamPart struct {
 
 	// Guarded by d.mu.
 	status      partState
+	displaced   displacement     // meaningful only while the status is partDisplaced
 	ticket      *ticket          // its entry in a local sequencer; nil if it has none
 	placeholder orderPlaceholder // keeps a position that the part has left and may come back to; nil for none
 }
@@ -73,8 +75,11 @@ func (p *streamPart) step(e partEvent, by *transport.Conn) {
 		return
 	}
 	p.status = next
-	if next == partInOrder || next == partBegun {
+	switch next {
+	case partInOrder, partBegun:
 		p.releasePlaceholder(by)
+	case partDisplaced:
+		p.displaced = displacement{since: clock.Now()}
 	}
 }
 
@@ -123,9 +128,9 @@ func (p *streamPart) needsPlace() bool {
 
 func (p *streamPart) cameLate() bool { return p.ticket != nil && p.ticket.late }
 
-// outOfOrder reports whether the part is displaced, or goes to a router that does not take part in the ordering.
+// outOfOrder reports whether the part is displaced and can buffer no more, or goes to a router that does not take part in the ordering.
 func (p *streamPart) outOfOrder() bool {
-	return p.status == partDisplaced || (p.ticket != nil && p.ticket.toRouter)
+	return p.overflows() || (p.ticket != nil && p.ticket.toRouter)
 }
 
 // commit gives the part's ticket the final number of the stream, unless there is no ticket or it has the number already. A

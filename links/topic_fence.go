@@ -18,6 +18,8 @@ import (
 // detachedLink, as far as memory allows. Messages that a transaction holds until its commit do not enter the backlog, and so
 // do not wait here.
 //
+// The fence also keeps messages to topics waiting just after the router's start (topic_startup.go).
+//
 // All state in this file is guarded by the lock of the client's connection.
 
 const (
@@ -49,6 +51,7 @@ type fence struct {
 	until     int64                      // clock.Now at which the subscription is no longer new; 0 if the fence is inactive
 	asked     map[fenceKey]*confirmation // the confirmations requested so far, pending or ended
 	withheld  int64                      // bytes that wait on ended links
+	startup   *startupFence              // nil once the router's start-up is over
 }
 
 // A fenceKey holds the arguments of Confirmer.Confirm. The zero value stands for the confirmation by all routers.
@@ -57,9 +60,9 @@ type fenceKey struct {
 	anonymous bool
 }
 
-// A confirmation is one request to the Confirmer, for which the messages to an address wait.
+// A confirmation is one request to the Confirmer, for which the messages to an address wait, or one wait for the Startup.
 type confirmation struct {
-	ended   bool // the subscription has been confirmed, or fenceTime has passed
+	ended   bool // the messages need wait no longer
 	waiters []confirmationWaiter
 }
 
@@ -67,6 +70,13 @@ type confirmation struct {
 type confirmationWaiter interface{ confirmed() }
 
 func (c *confirmation) pending() bool { return c != nil && !c.ended }
+
+// notify registers w to be notified of the end of c.
+func (c *confirmation) notify(w confirmationWaiter) {
+	if !slices.Contains(c.waiters, w) {
+		c.waiters = append(c.waiters, w)
+	}
+}
 
 // Subscribed records that the peer has made a new subscription. It starts a new fence, in which earlier confirmations do not
 // count. The caller holds the lock of c, the peer's connection.
@@ -80,7 +90,7 @@ func (p *Peer) Subscribed(c *transport.Conn, confirmer Confirmer) {
 }
 
 // active reports whether new messages may have to wait. A nil f is allowed.
-func (f *fence) active() bool { return f != nil && f.until != 0 }
+func (f *fence) active() bool { return f != nil && (f.until != 0 || f.startup != nil) }
 
 // await returns the confirmation for which a message to key has to wait, requesting it if necessary, and registers w to be
 // notified of its end. It returns nil if the message need not wait.
@@ -101,9 +111,7 @@ func (f *fence) await(conn *transport.Conn, key fenceKey, w confirmationWaiter) 
 	if c.ended {
 		return nil
 	}
-	if !slices.Contains(c.waiters, w) {
-		c.waiters = append(c.waiters, w)
-	}
+	c.notify(w)
 	return c
 }
 
@@ -133,8 +141,14 @@ func (c *confirmation) end(*transport.Conn) {
 	}
 }
 
-// awaitConfirmation stores in the first frame of a message the confirmation, if any, for which the message has to wait.
+// awaitConfirmation stores in the first frame of a message the confirmations, if any, for which the message has to wait.
 func (r *Receiver) awaitConfirmation(first *waitingFrame) {
+	if r.peer.fence.startup != nil {
+		r.awaitStartup(first)
+	}
+	if r.peer.fence.until == 0 {
+		return
+	}
 	key := fenceKey{r.info.Address, r.anonymous}
 	if r.anonymous {
 		key.to = first.to(r.peer)
@@ -182,7 +196,11 @@ func (r *Receiver) withhold() {
 	}
 	d := &detachedLink{r: r, bytes: r.backlog.Bytes()}
 	for i := range r.backlog.Frames() {
-		if c := r.backlog.Frames()[i].awaits; c.pending() {
+		frame := &r.backlog.Frames()[i]
+		for _, c := range [...]*confirmation{frame.awaits, frame.startup} {
+			if !c.pending() {
+				continue
+			}
 			if at := slices.Index(c.waiters, confirmationWaiter(r)); at >= 0 {
 				c.waiters[at] = d
 				d.pending++

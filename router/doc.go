@@ -23,6 +23,7 @@
 //	every router     one that sweeps, one for auto-links, and two for management
 //	interior router  one each for the mesh, for credit, and for the services to edge routers
 //	edge router      one for the uplinks
+//	after the start  one that follows how the router learns the subscriptions of a mesh, for 10 s at most
 //	each listener, HTTP listener, connector, TLS profile and identity provider
 //	                 one
 //	each connection  its reader and, while its socket is full, its writer; on Linux, a reader only

@@ -23,6 +23,7 @@ func (r *Router) joinEdge(p *live.Options) (uplinks *uplink.Shared) {
 		p.Shared.Client = uplinks.Client
 		p.Shared.Routes.Beyond, p.Shared.Routes.Announce = uplinks, uplinks.Route
 		p.Agent = edge.NewAgent(uplinks, log)
+		uplinks.Listed = func(complete bool) { r.startup.noteList(uplinks, complete) }
 		p.Agent.SetFailover(p.Router.HelloInterval, p.Router.HelloMaxAge)
 		p.Agent.Ending = func() bool { return !r.Ready() }
 		p.Agent.Throttle = p.Logs.Throttle(logging.RouterCore, "proxy refused")
@@ -36,7 +37,7 @@ func (r *Router) joinEdge(p *live.Options) (uplinks *uplink.Shared) {
 		}
 	case config.Interior:
 		r.tasks.Go(edge.NewServices(p.Shared.Identity, p.Shared.Table, p.Shared.Routes, func(c net.Conn) { r.server.ServeEdgeServices(c) }, log).Run)
-		p.Edges = &edges.Edges{Router: p.Shared}
+		p.Edges = &edges.Edges{Router: p.Shared, Started: p.Started}
 	}
 	return uplinks
 }

@@ -28,16 +28,17 @@ import (
 // updating reports whether the transcripts are to be rewritten. Package guidetest defines the flag for this test binary.
 func updating() bool { return flag.Lookup("update").Value.String() == "true" }
 
-func TestTranscriptOfSend(t *testing.T)    { replayTranscript(t, "send") }
-func TestTranscriptOfReceive(t *testing.T) { replayTranscript(t, "receive") }
-func TestTranscriptOfRequest(t *testing.T) { replayTranscript(t, "request") }
-func TestTranscriptOfBench(t *testing.T)   { replayTranscript(t, "bench") }
-func TestTranscriptOfTap(t *testing.T)     { replayTranscript(t, "tap") }
-func TestTranscriptOfTrace(t *testing.T)   { replayTranscript(t, "trace") }
-func TestTranscriptOfManage(t *testing.T)  { replayTranscript(t, "manage") }
-func TestTranscriptOfQueues(t *testing.T)  { replayTranscript(t, "queues") }
-func TestTranscriptOfMesh(t *testing.T)    { replayTranscript(t, "mesh") }
-func TestTranscriptOfUsage(t *testing.T)   { replayTranscript(t, "usage") }
+func TestTranscriptOfSend(t *testing.T)          { replayTranscript(t, "send") }
+func TestTranscriptOfReceive(t *testing.T)       { replayTranscript(t, "receive") }
+func TestTranscriptOfRequest(t *testing.T)       { replayTranscript(t, "request") }
+func TestTranscriptOfBench(t *testing.T)         { replayTranscript(t, "bench") }
+func TestTranscriptOfTap(t *testing.T)           { replayTranscript(t, "tap") }
+func TestTranscriptOfTrace(t *testing.T)         { replayTranscript(t, "trace") }
+func TestTranscriptOfManage(t *testing.T)        { replayTranscript(t, "manage") }
+func TestTranscriptOfQueues(t *testing.T)        { replayTranscript(t, "queues") }
+func TestTranscriptOfSubscriptions(t *testing.T) { replayTranscript(t, "subscriptions") }
+func TestTranscriptOfMesh(t *testing.T)          { replayTranscript(t, "mesh") }
+func TestTranscriptOfUsage(t *testing.T)         { replayTranscript(t, "usage") }
 
 // replayTranscript replays a file in testdata/transcripts against routers in fake time. A line that begins with "$ " is a
 // step of shellSession.do, and one that begins with "#" is a comment. The other lines are the expected output: first standard
@@ -152,6 +153,10 @@ func (s *shellSession) do(step string) (output string) {
 	case "queues": // reloads all routers with more work queues
 		for _, r := range s.mesh.Routers() {
 			r.ReloadWith(transcriptQueues...)
+		}
+	case "declare": // PATTERN: reloads all routers with the topic "sensors", and a declared subscription whose dead letters go to "jobs"
+		for _, r := range s.mesh.Routers() {
+			r.ReloadWith(append(slices.Clone(s.options.Addresses), config.Address{Pattern: args[0], DeadLetterAddress: "jobs"})...)
 		}
 	case "reloads": // ROUTER applied|failed WHAT: the result of the router's next reloads
 		s.mesh.Router(args[0]).OnReloadRequest(func(bool) (router.Reloaded, config.Problems, error) {

@@ -73,6 +73,11 @@ func (p Principal) checkRights(action Action, text string) *amqp.Error {
 		return require(r.mayReceive(text), errLink)
 	case Subscribe, SubscribeShared:
 		return r.checkPattern(text, action == SubscribeShared)
+	case Share:
+		return require(!r.NoSharedSubscriptions, errLink)
+	case SendToSome:
+		topics, err := address.ParsePattern(text)
+		return require(err != nil || r.MayServe(true, p.Tenant, topics), errLink)
 	case sendAnonymously:
 		return require(r.Anonymous, errAnonymous)
 	case transact:
@@ -91,6 +96,8 @@ func (p Principal) checkRights(action Action, text string) *amqp.Error {
 		return checkServing(r.mayReceive(text), text, "sources")
 	case ServeReceivers:
 		return checkServing(r.maySend(text), text, "targets")
+	case ServeSubscription:
+		return checkServing(r.checkPattern(text, false) == nil, text, "sources")
 	case ClaimEdge:
 		return r.checkEdgeID(text)
 	case CreateLinkRoute:

@@ -19,18 +19,21 @@ type Action uint8
 
 // The comment on each action describes the text argument of Decide. Actions without a comment take no text.
 const (
-	Send             Action = iota // an address, as the peer writes it
-	Receive                        // an address, as the peer writes it
-	Subscribe                      // a topic or a valid pattern
-	SubscribeShared                // a topic or a valid pattern
-	SetPhase                       // the phase in a message annotation
-	NameUser                       // the user-id of a message; empty if it cannot be read
-	RelayUser                      // as for NameUser, but on a link that an edge router routes
-	ServeSenders                   // the full name of an address whose messages go to the peer, a broker
-	ServeReceivers                 // the full name of an address whose messages come from the peer, a broker
-	ClaimEdge                      // the ID of the edge router that the peer claims to be
-	Tap                            // an address or a valid pattern
-	TapWithoutPolicy               // an address or a valid pattern, at a router that has no policy
+	Send              Action = iota // an address, as the peer writes it
+	Receive                         // an address, as the peer writes it
+	Subscribe                       // a topic or a valid pattern
+	SubscribeShared                 // a topic or a valid pattern
+	SetPhase                        // the phase in a message annotation
+	NameUser                        // the user-id of a message; empty if it cannot be read
+	RelayUser                       // as for NameUser, but on a link that an edge router routes
+	ServeSenders                    // the full name of an address whose messages go to the peer, a broker
+	ServeReceivers                  // the full name of an address whose messages come from the peer, a broker
+	ServeSubscription               // the full topic or valid pattern of a subscription whose messages go to the peer, a broker
+	ClaimEdge                       // the ID of the edge router that the peer claims to be
+	Tap                             // an address or a valid pattern
+	TapWithoutPolicy                // an address or a valid pattern, at a router that has no policy
+	SendToSome                      // the full name of a topic or pattern; it errs towards allowing, so each message is decided too
+	Share                           // whether it may join a subscription that others use too, given the right to its topics
 	ChangeRouter
 	CloseConnection
 	CreateLinkRoute

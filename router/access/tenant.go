@@ -35,7 +35,7 @@ func (p Principal) confine(action Action, text string) (own, full string, err *a
 	case Send, createNode, Receive, Subscribe, SubscribeShared:
 		full, err = p.qualify(action, text)
 		return text, full, err
-	case ServeSenders, ServeReceivers:
+	case ServeSenders, ServeReceivers, ServeSubscription:
 		own, inside := strings.CutPrefix(address.Trim(text), p.Tenant)
 		if !inside && p.Rights.confines() { // without a policy, the link routes and auto-links alone say what a broker serves
 			err = unauthorized("%.256q is outside the tenant of the container; give the container a vhost without tenant, and a listener without multiTenant", text)
@@ -47,7 +47,7 @@ func (p Principal) confine(action Action, text string) (own, full string, err *a
 		}
 		full, err = p.qualify(action, text)
 		return text, full, err
-	case sendAnonymously, transact, useCapability, SetPhase, NameUser, RelayUser, ClaimEdge:
+	case sendAnonymously, transact, useCapability, SetPhase, NameUser, RelayUser, ClaimEdge, SendToSome, Share:
 		return text, text, nil
 	case Tap, TapWithoutPolicy:
 		return "", "", unauthorized("taps are %s; an operator can tap %q", notForTenants, p.Tenant+text)

@@ -13,14 +13,14 @@ import (
 // OfTenant implements links.Address. The sender may be nil. It takes the lock of the address.
 func (a *Address) OfTenant(sender *transport.Conn) bool {
 	router := a.hooks().Active.failedJobs()
-	return router != nil && router.OfTenant(a.name(), a.Control().Treatment().DeadLetter, sender)
+	return router != nil && router.OfTenant(a.queueName(), a.Control().Treatment().DeadLetter, sender)
 }
 
 // noteTenant gives d, a job of this queue, the tenant that this router knows for it. The argument wholeQueue is the result of
 // OfTenant without a sender.
 func (a lockedAddress) noteTenant(d *links.Delivery, wholeQueue bool) {
 	router := a.hooks().Active.failedJobs()
-	if wholeQueue || (router != nil && router.SentByTenant(a.name(), d.From().Conn())) {
+	if wholeQueue || (router != nil && router.SentByTenant(a.queueName(), d.From().Conn())) {
 		d.Job().RaiseTenantDepth(1)
 	}
 }

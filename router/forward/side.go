@@ -13,7 +13,10 @@ type sides struct {
 // edgeSides is the part of sides that only an address with links of edge connections needs.
 type edgeSides struct {
 	counts  smallMap[*links.Side, int]      // destinations of each side that has any
-	tracked smallMap[*links.Receiver, bool] // incoming links to notify, each with its last result of reaches
+	tracked smallMap[*links.Receiver, bool] // incoming links to notify, each with its last result of wants
+
+	// The address is a topic with named subscriptions, and whether it is an implicit one.
+	named, implicit bool
 }
 
 func (s *sides) ensureEdges() *edgeSides {
@@ -76,14 +79,40 @@ func (s *sides) count(side *links.Side, n int) {
 	default:
 		s.ensureEdges().counts.set(side, total)
 	}
-	if s.tracked().len() == 0 || s.extent() == before {
-		return
+	if s.tracked().len() > 0 && s.extent() != before {
+		s.tell()
 	}
+}
+
+// setNamed records whether the address is a topic with named subscriptions.
+func (s *sides) setNamed(named, implicit bool) {
+	if named != s.hasNamed() {
+		s.ensureEdges().named, s.edges.implicit = named, implicit
+		s.tell()
+	}
+}
+
+func (s *sides) hasNamed() bool { return s.edges != nil && s.edges.named }
+
+// wants reports whether the messages of r have a destination that is elsewhere, or are needed for named subscriptions.
+func (s *sides) wants(r *links.Receiver) bool {
+	switch side := r.Peer().Side; {
+	case s.reaches(side):
+		return true
+	case !s.hasNamed():
+		return false
+	case s.edges.implicit:
+		return !makesAllJobs(side)
+	}
+	return !publishesAtEdge(r)
+}
+
+// tell notifies the links for which the result of wants has changed.
+func (s *sides) tell() {
 	for r, told := range s.tracked().entries {
-		side := r.Peer().Side
-		if has := s.reaches(side); has != told {
+		if has := s.wants(r); has != told {
 			s.tracked().set(r, has)
-			side.Reach(r, has)
+			r.Peer().Side.Reach(r, has)
 		}
 	}
 }
@@ -92,7 +121,7 @@ func (s *sides) count(side *links.Side, n int) {
 func (s *sides) join(r *links.Receiver) {
 	p := r.Peer()
 	if p.Side != nil && p.Side.Reach != nil {
-		has := s.reaches(p.Side)
+		has := s.wants(r)
 		s.ensureEdges().tracked.set(r, has)
 		p.Side.Reach(r, has)
 	}

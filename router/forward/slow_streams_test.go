@@ -10,8 +10,8 @@ func TestNoticeOfStreamOutlastsTheNextSweep(t *testing.T) {
 	for age, want := range map[time.Duration]bool{time.Second: true, 1100 * time.Millisecond: true, 2 * time.Second: false} {
 		s := &subscriber{a: new(Address)}
 		s.a.lock()
-		s.handleStreamingNotice(1)
-		if got := s.sweepStreaming(1+int64(age), nil); got != want {
+		s.handleStreamingNotice(nil)
+		if got := s.sweepStreaming(now(nil)+int64(age), nil); got != want {
 			t.Errorf("%v after a notice, the worker counts as busy: %v, want %v", age, got, want)
 		}
 		s.a.release()

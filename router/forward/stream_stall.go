@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/amqp"
+	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
 )
@@ -114,7 +116,11 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 	var ended, stranded []*upload
 	for _, u := range list {
 		u.From.Conn().Do(func(*transport.Conn) {
-			if timeout := u.StallTimeout(timeout); timeout > 0 && (u.Expire(now, timeout) || (blocks && u.AbortIfStalled(now, timeout))) {
+			timeout := u.StallTimeout(timeout)
+			if d := u.ReviewDisplaced(a, now, timeout); d != nil {
+				a.giveUpDisplaced(d)
+			}
+			if timeout > 0 && (u.Expire(now, timeout) || (blocks && u.AbortIfStalled(now, timeout))) {
 				a.reportAbort(u.Upload)
 			}
 			if !u.Active() {
@@ -145,6 +151,36 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 		la.useRemote().ensureDemand()
 	}
 	la.recallStranded(nil)
+}
+
+// displacedOutcome is for a streamed message that is given up because it has lost its position in the order. After any other
+// outcome, a previous router would try again, and stop the stream once more.
+var displacedOutcome = messaging.Rejected(amqp.Errorf(amqp.CondResourceLimitExceeded, "the message %s; send it again", lossDisplaced))
+
+// giveUpDisplaced ends such a message at this address, if it is queued or has been relayed. It is called under the lock of the
+// sender's connection.
+func (a *Address) giveUpDisplaced(d *links.Delivery) {
+	// The router that answers for a subscription's message counts its loss, but takes a rejection for a worker's decision, unless
+	// the message is pre-settled.
+	outcome, uncounted := displacedOutcome, !d.Presettled()
+	if a.answersFor(d) {
+		outcome, uncounted = messaging.Modified(true, false, nil), false
+	}
+	if ended := d.CutRelay(outcome) || a.dropDisplaced(d); ended && uncounted {
+		a.countLoss(1, lossDisplaced)
+	}
+}
+
+// dropDisplaced drops d if it is queued, and reports whether it was.
+func (a *Address) dropDisplaced(d *links.Delivery) (found bool) {
+	by := d.From().Conn()
+	la := a.lock()
+	defer la.unlock(by)
+	for q := range la.allQueues {
+		found = la.dropIf(q, causeDisplaced, func(other *links.Delivery) bool { return other == d }) > 0 || found
+	}
+	la.watermark(by)
+	return found
 }
 
 // blocksOthers reports whether other messages may be waiting behind a streamed message that has several destinations. This

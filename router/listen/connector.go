@@ -83,6 +83,8 @@ type Connector struct {
 	Expected func(error) bool
 	// Brief, if not nil, is asked after each failure, before Expected. If the cause will pass in a moment, the back-off starts anew.
 	Brief func(error) bool
+	// Changed, if not nil, is called after a change of Status.State, possibly under the lock of the connection.
+	Changed func()
 
 	reachedSelf, noSuchHost atomic.Bool // see Status
 
@@ -169,6 +171,13 @@ func (c *Connector) set(state, text string) {
 	c.mu.Lock()
 	c.status = Status{State: state, Text: text, Since: time.Now()}
 	c.mu.Unlock()
+	c.changed()
+}
+
+func (c *Connector) changed() {
+	if c.Changed != nil {
+		c.Changed()
+	}
 }
 
 // waitsFor notes what a connection waits for that is being made.
@@ -332,6 +341,7 @@ func (c *Connector) setUnneeded(at Place, reason string) {
 	c.mu.Lock()
 	c.status = Status{State: "UNNEEDED", Doing: reason, Since: time.Now()}
 	c.mu.Unlock()
+	c.changed()
 	c.Log.Info().Str("connector", c.Name).Str("address", at.Address).Msg("the router does not use this connector: " + reason)
 }
 

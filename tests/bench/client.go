@@ -26,6 +26,7 @@ type clientOptions struct {
 	presettled bool
 	rabbitMQ   bool
 	competing  bool // receivers of one address share its messages
+	durable    bool // each receiving link is a durable subscription
 	responder  bool // onMessage needs replyTo
 	// edgeID, if set, makes the connection the uplink of an edge router with that id.
 	edgeID string

@@ -107,7 +107,7 @@ func (s *server) supports(w workload) bool {
 		return s.kind == natsServer || s.kind == dispatchServer || (s.kind == sluiceServer && !s.presettled)
 	}
 	if w.subscriptions != (subscriptions{}) && s.kind != sluiceServer {
-		return s.kind == natsServer && !w.selector
+		return s.kind == natsServer && !w.selector && !w.durable
 	}
 	if w.procs > 0 {
 		return s.kind == sluiceServer || s.kind == natsServer

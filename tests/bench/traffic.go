@@ -83,7 +83,7 @@ func (t *traffic) connect() error {
 		target, source := t.deployment.address(a, t.pattern == fanOut)
 		t.targets[a], sources[r] = target, append(sources[r], source)
 	}
-	if t.wildcard {
+	if t.usesTopics() {
 		t.subscribeToTopics(sources)
 	}
 	if err := t.connectUnmatched(); err != nil {
@@ -128,6 +128,7 @@ func (t *traffic) connectReceiver(i int, sources []string) error {
 	}
 	c, err := t.dial(t.deployment.egress, clientOptions{
 		tenant:     tenant,
+		durable:    t.durable,
 		readBuffer: max(min(4*readSize/t.receivers, readSize), smallRead, 2*t.size),
 		competing:  t.pattern != fanOut && !t.wildcard && t.receivers > t.addresses,
 		responder:  t.pattern == requestReply,

@@ -77,6 +77,15 @@ func workloads(divide int) []workload {
 		{name: "wildcard, 1 of 10,000", addresses: 100, batch: 64, subscriptions: subscriptions{wildcard: true, unmatched: 9999}},
 		{name: "one shared subscription", addresses: 100, receivers: 3, batch: 64, subscriptions: subscriptions{wildcard: true, shares: 1}},
 		{name: "two shared subscriptions", addresses: 100, receivers: 6, batch: 64, subscriptions: subscriptions{wildcard: true, shares: 2}},
+		{name: "one shared subscription, edge router", topology: edgeNode, receivers: 3, batch: 64, subscriptions: subscriptions{wildcard: true, shares: 1}},
+		{name: "one shared subscription, edge router, anonymous", topology: edgeNode, addresses: 100, receivers: 3, batch: 64, subscriptions: subscriptions{wildcard: true, shares: 1}},
+		{name: "topic, 8 subscribers", pattern: fanOut, receivers: 8, batch: 64, subscriptions: subscriptions{topic: true}},
+		{name: "multicast, 8 receivers", pattern: fanOut, receivers: 8, batch: 64},
+		{name: "durable, 1 of 1,000 topics", batch: 64, subscriptions: durables(1000, false)},
+		{name: "durable, 1 of 10,000 topics", batch: 64, subscriptions: durables(10_000, false)},
+		{name: "durable, 1 of 1,000 selectors", batch: 64, subscriptions: durables(1000, true)},
+		{name: "durable, 1 of 10,000 selectors", batch: 64, subscriptions: durables(10_000, true)},
+		{name: "durable, 1 of 10,000 topics, edge router", topology: edgeNode, batch: 64, subscriptions: durables(10_000, false)},
 		{name: "multicast, no selector", pattern: fanOut, batch: 64},
 		{name: "selector, 1 of 1", pattern: fanOut, batch: 64, subscriptions: subscriptions{selector: true}},
 		{name: "selector, 1 of 1,000", pattern: fanOut, batch: 64, subscriptions: subscriptions{selector: true, unmatched: 999}},
@@ -91,6 +100,7 @@ func workloads(divide int) []workload {
 		{name: "1,000 idle connections", pattern: idle, receivers: 1000},
 		{name: "1,000 idle TLS connections", pattern: idle, topology: singleTLS, receivers: 1000},
 		{name: "100,000 idle addresses", pattern: idle, receivers: 100, addresses: 100_000},
+		{name: "10,000 idle durable subscriptions", pattern: idle, subscriptions: durables(10_000, false)},
 	}
 	// A count of two or more stays at least two, which preserves the shape of the workload.
 	shrink := func(n int) int { return max(n/divide, min(n, 2), 1) }
@@ -167,7 +177,7 @@ func (b *bench) measureWorkload(ctx context.Context, w workload, servers []serve
 		if !s.supports(w) {
 			continue
 		}
-		d := &deployment{server: s, topics: w.wildcard, workQueue: w.workQueue, largeFrames: w.library, gomaxprocs: w.procs}
+		d := &deployment{server: s, topics: w.usesTopics(), workQueue: w.workQueue, largeFrames: w.library, gomaxprocs: w.procs}
 		defer d.stop()
 		results[i].err = d.start(ctx, b.dir, w.topology, w.wan)
 		loads[i] = newTraffic(ctx, w, d)

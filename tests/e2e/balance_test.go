@@ -140,7 +140,7 @@ func TestBalance_CountsAcceptedBesideALostStream(t *testing.T) {
 		read()
 		accepting.Write(amqptest.Accept(0))
 		failing.Write(amqptest.Settle(0, messaging.Modified(true, true, nil)))
-		wantBalance(n, "", "received=2 modified=1 accepted=1 failedAttempts=1")
+		wantBalance(n, "", "received=2 accepted=1 rejected=1 failedAttempts=1")
 	})
 }
 

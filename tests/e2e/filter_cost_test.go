@@ -158,10 +158,10 @@ func TestFilterCost_PatienceProtectsOtherReceivers(t *testing.T) {
 		for i := 0; i < 20 && (len(found) == 0 || !strings.Contains(found[0].Text, "skipped")); i++ {
 			time.Sleep(500 * time.Millisecond)
 			if found = slowFilters(n.last); len(found) == 0 && n.first != n.last && c == costlyCases["shared"] {
-				found = slowFilters(n.Router("A")) // which publishes
+				found = slowFilters(n.first) // which publishes
 			}
 		}
-		if len(found) != 1 || !strings.Contains(found[0].Text, "skipped") || found[0].Peers[0] != "reader" && found[0].Peers[0] != "router B" {
+		if len(found) != 1 || !strings.Contains(found[0].Text, "skipped") || found[0].Peers[0] != "reader" && found[0].Peers[0] != "router A" {
 			t.Errorf("problems: %+v", found)
 		}
 		wait(1)
@@ -393,10 +393,10 @@ func TestFilterCost_SenderLeavesAnEdgeRouter(t *testing.T) {
 	})
 }
 
-// Nothing is evaluated for a shared subscription without workers, so its publisher goes on at once.
-func TestFilterCost_SharedBacklogEndsWithItsWorkers(t *testing.T) {
+// Nothing is evaluated for a shared subscription that has ended, so its publisher goes on at once.
+func TestFilterCost_SharedBacklogEndsWithItsSubscription(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newCostlyNet(t, topicOptions, "one")
+		n := newCostlyNet(t, topicOptionsWithoutKeeping, "one")
 		const count = 200 // which takes 6 s
 		costly := n.subscribeCostly(n.session(n.last), costlyCases["shared"], 0, 40)
 		logNumbers(n.session(n.last), "t/a", rawclient.ReceiverOptions{Credit: 100})

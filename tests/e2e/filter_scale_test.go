@@ -22,7 +22,7 @@ import (
 var selectorShapes = []string{"AMB", "EABF", "EAF"}
 
 func newSelectorNet(t *testing.T, shape string, limits config.Limits) (n *filterNet, line []*bubble.Router) {
-	o := topicOptions
+	o := topicOptionsWithoutKeeping // the tests count the copies that are sent as receivers come and go
 	o.Limits = limits
 	o.Limits.MaxLinks = 10_000
 	m := bubble.NewMesh(t, o, strings.Split(strings.Trim(shape, "EF"), "")...).Line()
@@ -249,8 +249,8 @@ func TestTopic_SharedSubscriptionWithLongFilter(t *testing.T) {
 	})
 }
 
-// What waits at a router that has not known the filter goes to none of its own clients.
-func TestTopic_UndecidedMessagesAvoidNewWorker(t *testing.T) {
+// What waits at a router that has not known the filter is evaluated when a worker there brings the filter.
+func TestTopic_UndecidedMessagesAreFilteredForNewWorker(t *testing.T) {
 	inSelectorNets(t, []string{"AMB"}, func(t *testing.T, n *filterNet, _ []*bubble.Router) {
 		o := longSelector(4096, "a")
 		o.Credit = 0
@@ -260,8 +260,8 @@ func TestTopic_UndecidedMessagesAvoidNewWorker(t *testing.T) {
 		n.Soon()
 		far.AddCredit(2)
 		wait(5)
-		near.want(t, "the new worker")
-		far.want(t, "the old worker", 1, 101)
+		near.want(t, "the new worker", 101)
+		far.want(t, "the old worker", 1)
 		far.AddCredit(1)
 		wait(1)
 		n.wantOutcomes(out, 103, 0)

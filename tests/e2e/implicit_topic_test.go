@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
@@ -197,6 +198,7 @@ func (n *requestNet) countedFailures() (sum uint64) {
 // wantNoAddresses checks that the clients have left nothing behind.
 func (n *requestNet) wantNoAddresses() {
 	n.t.Helper()
+	time.Sleep(config.DefaultAddress().KeepSubscription)
 	wait(5)
 	for _, id := range strings.Split("AMBEGF", "") {
 		n.Router(id).Inside().Shared.Table.All(func(row *forward.Address) {
@@ -422,7 +424,7 @@ func TestImplicitTopic_Outcomes(t *testing.T) {
 	bubbles(func(t *testing.T) {
 		n := newImplicitNet(t, bubble.Options{}, bubble.Options{})
 		manual := rawclient.ReceiverOptions{Credit: 10, Manual: true}
-		subscriber, queue := logNumbers(n.at("F"), "news", asJMS(manual)), logNumbers(n.at("E"), "news", manual)
+		subscriber, queue := &manualSubscriber{numberLog: logNumbers(n.at("F"), "news", asJMS(manual))}, logNumbers(n.at("E"), "news", manual)
 		out := plainPublisher.attach(n.at("E"), "news")
 		rejected := messaging.Rejected(&amqp.Error{Condition: "no"})
 		for i, states := range [][2]messaging.DeliveryState{
@@ -431,7 +433,11 @@ func TestImplicitTopic_Outcomes(t *testing.T) {
 			n.Soon()
 			out.send(t, i, 10, false)
 			n.Soon()
-			subscriber.Settle(amqp.DeliveryNumber(i), states[0])
+			attempts := 0
+			for ; subscriber.answerAll(states[0]) > 0; n.Soon() {
+				attempts++
+			}
+			subscriber.want(t, "the subscriber", slices.Repeat([]int{i}, max(attempts, 1))...)
 			if n.Soon(); out.Result().Settled != i {
 				t.Errorf("message %d is settled before the plain receiver has answered", i)
 			}
@@ -440,7 +446,6 @@ func TestImplicitTopic_Outcomes(t *testing.T) {
 		if n.Soon(); out.Result().Accepted != 1 || out.Result().Rejected != 1 || out.Result().Released != 1 {
 			t.Errorf("outcomes %+v", out.Result())
 		}
-		subscriber.want(t, "the subscriber", 0, 1, 2)
 		queue.want(t, "the plain receiver", 0, 1, 2)
 	})(t)
 }
@@ -544,9 +549,12 @@ func TestImplicitTopic_Management(t *testing.T) {
 		if row, _ := a.Inside().Address("M0news"); row.Distribution != "balanced" || row.Subscribers != 1 || row.InProcess != 0 || row.Ingress != 2 {
 			t.Errorf("the row of the address is %+v", row)
 		}
-		rows := a.Inside().Traffic()
-		if len(rows) != 1 || rows[0].Name != "news" || rows[0].Distribution != "topic" || rows[0].Receivers != 3 || rows[0].ToClients != 3 {
-			t.Errorf("the traffic is %+v", rows)
+		var traffic []string
+		for _, row := range a.Inside().Traffic() {
+			traffic = append(traffic, fmt.Sprint(row.Name, " ", row.Distribution, " ", row.Receivers, " ", row.ToClients))
+		}
+		if want := []string{"$share/work/news topic 1 1", "news topic 2 2"}; !slices.Equal(traffic, want) {
+			t.Errorf("the traffic is %q, want %q", traffic, want)
 		}
 	})(t)
 }

@@ -416,10 +416,11 @@ func TestLive_Subscriptions(t *testing.T) {
 		p.want(`
 			subscription {Kind=address Address=t/a Container=exact Connection=1 Receivers=1 Matched=3}
 			subscription {Kind=address Address=t/a Filter=colour = 'red' Container=picky Connection=5 Receivers=1 Unmatched=3}
-			subscription {Kind=shared Address=t/a Share=team Receivers=1 Waiting=2 Matched=3}
+			subscription {Kind=shared Address=t/a Share=team Receivers=1 Waiting=2 Matched=3 Lifetime=shared}
 			subscription {Kind=wildcard Address=t/# Container=wildcard Connection=2 Receivers=1 Matched=3}
-			traffic {FromClients=3 ToClients=4 Name=t/a Distribution=topic Senders=1 Receivers=3 Waiting=2}
+			traffic {FromClients=3 ToClients=3 Name=t/a Distribution=topic Senders=1 Receivers=2}
 			traffic {Name=q Distribution=balanced Receivers=1}
+			traffic {ToClients=1 Name=$share/team/t/a Distribution=topic Receivers=1 Waiting=2}
 			traffic {ToClients=3 Name=t/# Distribution=topic Receivers=1}`)
 	})
 }

@@ -75,6 +75,8 @@ func forwardMixed(n *network, from, to *bubble.Router, target string, sources []
 			state := states[id%len(states)]
 			if strings.HasPrefix(sources[i], "$share/") { // which would try again otherwise
 				state = messaging.Accepted
+			} else if strings.HasPrefix(sources[i], "t/") && state.Kind != messaging.StateAccepted { // and so would a topic
+				state = []messaging.DeliveryState{messaging.Rejected(nil), messaging.Modified(true, true, nil)}[id%2]
 			}
 			if !settled {
 				in.Write(Disposition(amqp.RoleReceiver, uint32(id), uint32(id), true, state))
@@ -116,6 +118,9 @@ func TestRuns_DeliverTheSameAsSingleMessages(t *testing.T) {
 		"anonymous": {"", queues, []string{"a", "b"}},
 		"wildcards": {"", topics, []string{"t/x/*", "t/y/*", "t/x/3"}},
 		"overlap":   {"", topics, []string{"t/x/*", "$share/g/t/*/*"}},
+		"shares":    {"", topics, []string{"$share/f/t/x/*", "$share/g/t/*/*"}},
+		"with live": {"", topics, []string{"t/x/3", "$share/g/t/*/*"}},
+		"one topic": {"t/x/1", topics, []string{"t/x/1", "$share/f/t/x/*", "$share/g/t/*/*"}},
 	} {
 		for seed := range uint64(4) {
 			settled := seed%2 == 0

@@ -24,6 +24,11 @@ var topicOptions = bubble.Options{Addresses: []config.Address{
 	{Prefix: "t", Distribution: config.Topic}, {Prefix: "t/queue"}, {Prefix: "all", Distribution: config.Multicast},
 }}
 
+// topicOptionsWithoutKeeping end a named subscription with its last worker.
+var topicOptionsWithoutKeeping = bubble.Options{Addresses: append(
+	[]config.Address{{Prefix: "t", Distribution: config.Topic, KeepSubscription: -1}}, topicOptions.Addresses[1:]...,
+)}
+
 // A topicPath is a line of routers, with publishers at its near end and subscribers at its far end.
 type topicPath struct {
 	*testing.T
@@ -204,15 +209,17 @@ func TestTopic_Outcomes(t *testing.T) {
 		}{
 			{[]messaging.DeliveryState{released, accepted, released}, "state=accepted"},
 			{[]messaging.DeliveryState{accepted, rejected, accepted}, "state=rejected[@29([no])]"},
-			{[]messaging.DeliveryState{released, messaging.Modified(true, true, nil), released}, "~state=modified[true true"},
-			{[]messaging.DeliveryState{messaging.Modified(true, true, nil), released, released}, "~state=modified[true true"},
-			{[]messaging.DeliveryState{released, released, released}, "state=released"},
+			{[]messaging.DeliveryState{released, messaging.Modified(true, true, nil), accepted}, "~state=rejected[@29([sluice:job-failed"},
+			{[]messaging.DeliveryState{messaging.Modified(true, true, nil), accepted, released}, "state=accepted"},
+			{[]messaging.DeliveryState{accepted, released, accepted}, "~state=rejected[@29([sluice:job-failed"},
 		} {
 			out.send(false, addressedTo("")...)
 			for i, state := range c.states {
 				attempts := 1
 				if i == 1 && state.Kind == messaging.StateReleased { // the shared subscription tries again
 					attempts = 5
+				} else if state.Kind == messaging.StateReleased {
+					attempts = subscriberAttempts
 				}
 				for range attempts {
 					wantFrames(out.Peer, "disposition", 0)
@@ -229,8 +236,12 @@ func TestTopic_Outcomes(t *testing.T) {
 			in.Until("", "transfer")
 			in.Write(Disposition(amqp.RoleReceiver, ids[i], ids[i], false, accepted))
 		}
-		out.Until("the receivers have not settled", "disposition first=6 !settled state=accepted")
-		out.Write(Disposition(amqp.RoleSender, 6, 6, true, accepted))
+		if len(p.routers) > 1 && strings.HasPrefix(p.near.ID, "E") { // copies that have crossed a connection do not wait for each other
+			out.Until("the edge router has made the copies", "disposition first=6 settled state=accepted")
+		} else {
+			out.Until("the receivers have not settled", "disposition first=6 !settled state=accepted")
+			out.Write(Disposition(amqp.RoleSender, 6, 6, true, accepted))
+		}
 		for i, in := range in {
 			in.Until("the sender has", fmt.Sprintf("disposition first=%d settled", ids[i]))
 		}
@@ -370,8 +381,10 @@ func TestTopic_BesideSelectors(t *testing.T) {
 			out.send(false, &messaging.Message{ApplicationProperties: encoding.Map{{Key: "n", Value: int32(n)}}})
 			want := "accepted"
 			if in != nil {
-				wantFrames(in, "transfer", 1)
-				in.Write(Settle(0, messaging.Released))
+				for id := range uint32(subscriberAttempts) {
+					wantFrames(in, "transfer", 1)
+					in.Write(Settle(id, messaging.Released))
+				}
 				want = "released"
 			}
 			out.Until("only who matches decides", "disposition settled state="+want)

@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 	"sluice/tests/harness/slow"
@@ -41,8 +40,8 @@ func TestTotalOrder_RecallDoesNotOvertake(t *testing.T) {
 	})
 }
 
-// A stream that has moved loses its new place when its worker leaves. If the only other worker has begun a later
-// stream, which waits for it at a common subscriber, the stall timeout ends the cycle.
+// A stream that has moved loses its new place when its worker leaves. The only other worker has begun a later
+// stream, which waits for it at a common subscriber. Both still arrive.
 func TestTotalOrder_MovedStreamComesBack(t *testing.T) {
 	for _, other := range []string{"B", "E"} {
 		t.Run(other, bubbles(func(t *testing.T) {
@@ -63,11 +62,8 @@ func TestTotalOrder_MovedStreamComesBack(t *testing.T) {
 			}
 			n.check(slow.Detach())
 			time.Sleep(3 * fanOutStallTimeout)
-			wantAccepted(t, []*streamSender{second})
-			wantWhole(t, 1, all, near)
-			if got := outcomesOf([]*streamSender{first}); got[messaging.StateReleased] != 1 {
-				t.Errorf("the outcomes of the first stream are %v, want released", got)
-			}
+			wantAccepted(t, []*streamSender{first, second})
+			wantWhole(t, 2, all, near)
 		}))
 	}
 }

@@ -306,6 +306,9 @@ func TestTotalOrder_StreamsSpreadOverWorkers(t *testing.T) {
 			all := countWhole(n.session(n.last), "t/*", 10)
 			senders := n.streamFrom("t/a", 2<<20, n.first, n.first)
 			wait(1)
+			if shape == "edges" {
+				wait(1) // an edge router learns of other workers only with its first job, so the second stream has to be recalled
+			}
 			wantAccepted(t, senders)
 			wantWhole(t, 1, near, far)
 			wantWhole(t, 2, all)

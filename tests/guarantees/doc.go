@@ -29,6 +29,13 @@
 //	go run ./tests/replay ./tests/guarantees -v -run 'TestMixed$' -mixed.seeds=200 -mixed.with=files,memory-limit
 //	go run ./tests/replay ./tests/guarantees -run 'TestMixed$' -mixed.first=17 -mixed.seeds=1
 //
+// TestLasting checks what each kind of subscription guarantees through deployments, cuts, stops and crashes. The table is in
+// lasting_checks_test.go. With -v, the test counts the missed events by the reason that excuses them. A single seed that fails also
+// logs its events and the routers' warnings:
+//
+//	go run ./tests/replay ./tests/guarantees -v -run 'TestLasting$' -lasting.seeds=1000
+//	go run ./tests/replay ./tests/guarantees -run 'TestLasting$' -lasting.first=17 -lasting.seeds=1
+//
 // Cells in knownFailures are skipped with their reason, and so are the checks in
 // deferredChecks; -known runs them too.
 //

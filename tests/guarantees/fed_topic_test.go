@@ -98,7 +98,7 @@ func (w *worker) leaveAfter(n int) {
 }
 
 // isDeletedUnseen reports whether the broker no longer has a message that no subscriber has accepted.
-func isDeletedUnseen(m *message) bool { return !m.stored && len(m.verdicts) == 0 }
+func isDeletedUnseen(m *message) bool { return m.deleted && len(m.verdicts) == 0 }
 
 func TestDepartingSubscriberLeavesTheBrokerItsMessages(t *testing.T) {
 	overFeeds(t, func(r *run, b *broker, c feedCase) {
@@ -108,9 +108,15 @@ func TestDepartingSubscriberLeavesTheBrokerItsMessages(t *testing.T) {
 			w.leaveAfter(10)
 			r.await(timeout, "the end of the visit", func() bool { return w.ended })
 			r.sleep(5 * time.Second)
-			if deleted := 600 - len(b.queue); deleted != 10*(visit+1) || slices.ContainsFunc(r.messages, isDeletedUnseen) {
+			if deleted := b.outcomes[messaging.StateAccepted]; deleted != 10*(visit+1) || slices.ContainsFunc(r.messages, isDeletedUnseen) {
 				r.Fatalf("the broker has deleted %d messages after %d visits of 10", deleted, visit+1)
 			}
+		}
+		if strings.HasPrefix(c.source, "$share/") {
+			r.sleep(keepTime) // until then, the subscription keeps what has been fetched for it
+		}
+		if len(b.queue) != 570 {
+			r.Errorf("the broker has got back %d of the 570 other messages", len(b.queue))
 		}
 		returned := r.requeued
 		r.sleep(5 * time.Second)
@@ -124,6 +130,28 @@ func TestDepartingSubscriberLeavesTheBrokerItsMessages(t *testing.T) {
 				}
 			}
 		}
+	})
+}
+
+// An absent shared subscription keeps its jobs, but leaves it to the other subscribers what the broker hears.
+func TestAbsentSubscriptionDoesNotHoldUpABroker(t *testing.T) {
+	overFeeds(t, func(r *run, b *broker, c feedCase) {
+		const absent = "$share/absent/" + event
+		if c.fed != event {
+			r.Skip("the address has no shared subscriptions")
+		}
+		first := r.worker(r.far, absent, 10, 0)
+		r.sleep(propagation)
+		first.close()
+		w := r.worker(r.far, c.source, 10, 0, c.options()...)
+		r.sleep(propagation)
+		b.store(r, 600, "red")
+		r.awaitReceived(timeout, 600, w)
+		r.sleep(propagation)
+		if deleted := b.outcomes[messaging.StateAccepted]; deleted != 600 || r.requeued > 0 {
+			r.Errorf("the broker has deleted %d of 600 messages, and got %d back", deleted, r.requeued)
+		}
+		r.awaitReceived(timeout, 600, r.worker(r.far, absent, 10, 0))
 	})
 }
 
@@ -173,12 +201,14 @@ func (m *mixed) visitFeed(rule, container string, sources ...string) {
 		b.addConsumer(l)
 	}
 	b.store(p.ledger, 100, "red")
-	w := p.receive(p.sites[1], pick(m.rng, sources), 20)
+	source := pick(m.rng, sources)
+	w, isShared := p.receive(p.sites[1], source, 20), strings.HasPrefix(source, "$share/")
+	isAway := func(m *message) bool { return !m.stored && len(m.verdicts) == 0 }
 	w.leaveAfter(5)
 	isMistreated := func(m *message) bool { return (m.deleted && len(m.verdicts) == 0) || m.requeues > 5 }
 	p.await(func() bool {
-		// The messages for an exchange stay in the router, so only those of a topic go back to the broker.
-		areBack := container != feedID || !slices.ContainsFunc(p.ledger.messages, isDeletedUnseen)
+		// The messages for an exchange or a shared subscription stay in the router, and the others go back to the broker.
+		areBack := container != feedID || isShared || !slices.ContainsFunc(p.ledger.messages, isAway)
 		return w.ended && areBack && !slices.ContainsFunc(p.ledger.messages, isMistreated)
 	})
 }

@@ -50,7 +50,7 @@ func (n *network) isOneOfTwoUplinks(id string) bool {
 // checkCensus disconnects all clients. The routers must then be as they were before the first one.
 func (m *mixed) checkCensus(initial map[string]census) {
 	m.disconnect()
-	for deadline := time.Now().Add(3 * time.Minute); time.Now().Before(deadline); m.sleep(5 * time.Second) {
+	for deadline := time.Now().Add(keepTime + 3*time.Minute); time.Now().Before(deadline); m.sleep(5 * time.Second) {
 		if maps.Equal(m.census(), initial) {
 			return
 		}

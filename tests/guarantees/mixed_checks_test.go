@@ -188,7 +188,8 @@ func (m *mixed) checkReceipts(s *subscription, msg *message) {
 			refused++
 		}
 	}
-	if s.source.shared() || s.kind.settler == byBroker {
+	atTopic := (s.kind == topicKind || s.kind == implicitKind || s.kind == wildcardKind) && !s.source.competing
+	if s.source.shared() || s.kind.settler == byBroker || atTopic {
 		allowed += refused
 	} else if slices.ContainsFunc(receipts, msg.orphanReleasedBy) {
 		allowed++
@@ -222,7 +223,11 @@ func (m *mixed) checkOutcome(msg *message) {
 	}
 	last := map[*subscription]messaging.StateKind{}
 	for _, v := range msg.verdicts {
-		last[m.consumerOf[v.by].subscription] = v.outcome
+		s := m.consumerOf[v.by].subscription
+		last[s] = v.outcome
+		if s.source.shared() && v.outcome != messaging.StateAccepted {
+			last[s] = messaging.StateRejected
+		}
 	}
 	for _, w := range msg.receivers {
 		if c := m.consumerOf[w]; c.acceptedEarly {
@@ -243,14 +248,15 @@ func (m *mixed) checkOutcome(msg *message) {
 	releasedBySuccessor := takenOver && len(last) == 1 &&
 		slices.ContainsFunc(msg.verdicts, func(v verdict) bool { return v.outcome == messaging.StateReleased })
 	switch got := msg.outcome; {
-	case got == messaging.StateAccepted && !accepted && !unselected && !takenOver:
+	case got == messaging.StateAccepted && want != messaging.StateRejected && m.mayBeKeptForAbsent(msg):
+	case got == messaging.StateAccepted && !accepted && !unselected && !takenOver && !m.mayBeKeptForAbsent(msg):
 		m.violation("accepted by no receiver", "%s", m.describe(msg))
 	case got == messaging.StateReleased && accepted && !releasedBySuccessor:
 		m.violation("released although a receiver accepted it", "%s", m.describe(msg))
 	case disturbed, skipped, want == messaging.StateNone, m.unresolvedInShare(msg):
 	case got != want:
 		m.violation("wrong outcome", "%s", m.describe(msg))
-	case got != messaging.StateAccepted && got != messaging.StateReleased && !bytes.Contains(msg.outcomeRaw, []byte(refusalText)):
+	case got != messaging.StateAccepted && got != messaging.StateReleased && !bytes.Contains(msg.outcomeRaw, []byte(refusalText)) && !isGivenUp(msg):
 		m.violation("outcome without its fields", "%s", m.describe(msg))
 	}
 }
@@ -282,9 +288,13 @@ func (m *mixed) checkOrderAt(c *consumer) {
 		priority uint8
 	}
 	newest := map[flow]*message{}
+	seen := map[*message]bool{}
 	for _, msg := range c.received {
 		f := flow{msg.sender, msg.target, msg.priority}
+		askedAgain := seen[msg] && slices.ContainsFunc(msg.verdicts, func(v verdict) bool { return v.by == c.worker && v.retry })
+		seen[msg] = true
 		switch before := newest[f]; {
+		case askedAgain:
 		case before == nil || before.number <= msg.number:
 			newest[f] = msg
 		case m.inOutage(msg), m.publishedLate(c, msg), m.beforeDelegation(c, msg), msg.orphanReleasedBy(c):
@@ -350,7 +360,7 @@ func (m *mixed) checkExpiry() {
 // does so again when they have gone, and checks buffers and addresses too.
 func (m *mixed) checkIdle() {
 	var busy []string
-	idle := m.eventually(maxVacancy, func() bool { // what a crashed router has sent to a polling consumer waits so long
+	isIdle := func() bool {
 		busy = nil
 		m.unlocked(func() {
 			for _, r := range m.live {
@@ -358,7 +368,13 @@ func (m *mixed) checkIdle() {
 			}
 		})
 		return len(busy) == 0
-	})
+	}
+	// The jobs of an absent subscription wait so long. A look at all addresses is costly, so there are few.
+	idle := isIdle()
+	for deadline := time.Now().Add(keepTime + timeout); !idle && time.Now().Before(deadline); {
+		m.sleep(2 * time.Second)
+		idle = m.eventually(5*tick, isIdle)
+	}
 	if !idle {
 		m.violation("counters", "%s", strings.Join(busy, "\n"))
 	}

@@ -16,6 +16,8 @@ type network struct {
 	cables []*cable
 	repair func() // ends the present cut or outage; nil without one
 
+	logins map[string]string // by the ID of an edge router, the port at which it connects, if that is not the usual one
+
 	outages []*routeOutage
 	stalls  []*period
 }
@@ -43,9 +45,10 @@ const (
 
 func isEdge(id string) bool { return id >= "U" }
 
-func (m *mixed) startNetwork() {
+// startNetwork starts the routers of the topology, each with the options for its ID.
+func (m *mixed) startNetwork(options func(id string) bubble.Options) {
 	if m.topology == "A" {
-		m.routers = append(m.routers, bubble.New(m.T, m.tunedOptions("A")))
+		m.routers = append(m.routers, bubble.New(m.T, options("A")))
 	} else {
 		m.mesh, m.link = bubble.NewMesh(m.T, bubble.Options{}), &bubble.Link{RTT: m.rtt}
 		if m.thin {
@@ -61,7 +64,7 @@ func (m *mixed) startNetwork() {
 			if isEdge(id) {
 				add = m.mesh.AddEdge
 			}
-			m.routers = append(m.routers, add(m.tunedOptions(id), id))
+			m.routers = append(m.routers, add(options(id), id))
 		}
 		for i := 0; i < len(ids); i += 2 {
 			m.cables = append(m.cables, &cable{from: ids[i], to: ids[i+1]})
@@ -83,7 +86,7 @@ func (m *mixed) suspendAddresses(r *bubble.Router) {
 
 func (m *mixed) join(c *cable) {
 	if isEdge(c.from) {
-		c.Cable = m.mesh.Router(c.from).Join(m.mesh.Router(c.to))
+		c.Cable = m.mesh.Router(c.from).JoinAt(m.mesh.Router(c.to), m.logins[c.from])
 	} else {
 		c.Cable = m.mesh.Join(c.to, c.from, 1)
 	}

@@ -124,7 +124,7 @@ func TestMixedHasTheDefaultLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &mixed{run: &run{T: t}, plan: plan{topology: "A", heartbeats: true}}
 		m.startTuning()
-		m.startNetwork()
+		m.startNetwork(m.tunedOptions)
 		c, want := m.configs[m.live[0].ID], config.DefaultAddress()
 		limits := defaultLimits
 		limits.IdleTimeout = config.RouterIdleTimeout // routers and clients share these limits

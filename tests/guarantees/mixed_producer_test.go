@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/amqp"
 	"sluice/amqp/amqptest"
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
@@ -23,6 +24,7 @@ type traits struct {
 	ttl      time.Duration
 
 	durable, firstAcquirer bool
+	toJMSTopic             bool // it has the annotation by which a JMS client says so
 	messageID              string
 	expiry                 int64 // the absolute-expiry-time, or 0 for none
 }
@@ -45,6 +47,11 @@ func (t traits) template(bodyBytes int, anonymous bool) *template {
 		sections.Header.Durable, sections.Header.FirstAcquirer = t.durable, t.firstAcquirer
 	}
 	template := newTemplate(sections, bodyBytes)
+	if plain := template; t.toJMSTopic {
+		sections.MessageAnnotations = encoding.Map{{Key: amqp.Symbol("x-opt-jms-dest"), Value: int8(1)}}
+		template = newTemplate(sections, bodyBytes)
+		template.bare += template.length() - plain.length()
+	}
 	template.traits = t
 	return template
 }

@@ -1,6 +1,7 @@
 package guarantees
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"time"
@@ -95,6 +96,18 @@ func (m *mixed) lostBy(s *subscription) (own, unevaluated, atEdges int) {
 	return own, unevaluated, atEdges
 }
 
+// keptFor returns how many messages wait for the workers of a subscription that is absent.
+func (m *mixed) keptFor(s *subscription) (n int) {
+	for _, r := range m.live {
+		for _, row := range r.Inside().Subscriptions() {
+			if row.Key == s.key && row.Absent {
+				n += int(row.Waiting)
+			}
+		}
+	}
+	return n
+}
+
 // verdictsOf are those of the members of a subscription.
 func (m *mixed) verdictsOf(s *subscription, msg *message) []verdict {
 	return slices.DeleteFunc(slices.Clone(msg.verdicts), func(v verdict) bool { return m.consumerOf[v.by].subscription != s })
@@ -156,8 +169,8 @@ func (m *mixed) checkLedgerOf(s *subscription) {
 		}
 		m.checkKept(s, msg)
 		if m.hides(s, msg) {
-			expired := m.mayHaveExpired(msg) && len(m.receipts(s, msg)) == 0 // which need only be counted
-			if hidden = append(hidden, msg); msg.streamed() && !expired {
+			expired := m.mayHaveExpired(msg) && len(m.receipts(s, msg)) == 0                   // which need only be counted
+			if hidden = append(hidden, msg); msg.streamed() && !expired && m.keptFor(s) == 0 { // a gathered one may be kept
 				m.violation("accepted although a shared subscription lost the stream", "%s, for %s", m.describe(msg), s.members[0].name)
 			}
 		}
@@ -166,7 +179,7 @@ func (m *mixed) checkLedgerOf(s *subscription) {
 		}
 	}
 	switch counted, unevaluated, atEdges := m.lostBy(s); {
-	case counted+unevaluated+atEdges < len(hidden):
+	case counted+unevaluated+atEdges+m.keptFor(s) < len(hidden):
 		m.violation("uncounted loss of a subscription", "%q of %s lacks %d accepted messages, from %s to %s; %d are counted",
 			s.source.address, s.members[0].name, len(hidden), m.describe(hidden[0]), m.describe(hidden[len(hidden)-1]), counted)
 	case counted > doubtful:
@@ -187,8 +200,20 @@ func (m *mixed) checkKept(s *subscription, msg *message) {
 	}
 }
 
+// isGivenUp reports whether the sender has heard that a shared subscription has given its job up.
+func isGivenUp(msg *message) bool { return bytes.Contains(msg.outcomeRaw, []byte("sluice:job-failed")) }
+
+// mayBeKeptForAbsent reports whether a shared subscription may have accepted a message in place of its absent workers.
+func (m *mixed) mayBeKeptForAbsent(msg *message) bool {
+	return slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
+		unfiltered := subscription{kind: s.kind, source: s.source}
+		mayWant := s.wants(msg.template) || (m.longSelectors && unfiltered.wants(msg.template))
+		return s.source.shared() && mayWant && !m.inForce(s, msg.sentAt, msg.outcomeAt)
+	})
+}
+
 // unresolvedInShare reports whether a shared subscription may have given a message another outcome than its
-// last worker did: because it has ended before the next attempt, has lost a stream, or reports an earlier failure.
+// last worker did: because its workers have left before the next attempt, or it has lost a stream.
 func (m *mixed) unresolvedInShare(msg *message) bool {
 	return slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
 		if !s.source.shared() || !s.wants(msg.template) || m.processed(s, msg) {
@@ -196,20 +221,10 @@ func (m *mixed) unresolvedInShare(msg *message) bool {
 		}
 		verdicts, stays := m.verdictsOf(s, msg), m.covers(s, msg.template, msg.sentAt)
 		if msg.streamed() {
-			return msg.outcome == messaging.StateModified && (len(verdicts) > 0 || !stays)
-		}
-		if releasedAfterFailure(verdicts) && msg.outcome == messaging.StateModified {
-			return true
+			return isGivenUp(msg) && (len(verdicts) > 0 || !stays)
 		}
 		return len(verdicts) > 0 && verdicts[len(verdicts)-1].retry && !stays
 	})
-}
-
-// releasedAfterFailure reports whether the last of all rounds ended in a release, and an earlier one in a failure. Released
-// would tell the sender that no worker has acted on the message.
-func releasedAfterFailure(verdicts []verdict) bool {
-	failed := func(v verdict) bool { return v.outcome == messaging.StateModified }
-	return len(verdicts) >= maxRounds && verdicts[len(verdicts)-1].outcome == messaging.StateReleased && slices.ContainsFunc(verdicts, failed)
 }
 
 // workerPauses has a worker of a shared subscription drain its credit, and grant none for a while. A file that has

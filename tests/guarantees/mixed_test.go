@@ -71,7 +71,7 @@ func runMixed(t *testing.T, p plan) coverage {
 	m.startTuning()
 	m.startRequests()
 	m.startCrews()
-	m.startNetwork()
+	m.startNetwork(m.tunedOptions)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	defer m.disconnect()

@@ -87,8 +87,6 @@ var places = []*place{
 	{
 		name: "publish", kinds: kindsNamed("topic"), attach: attachManyFilters, hold: occupyEvaluators,
 		costlyMessages: 8,
-		// An edge router serves its own subscribers, and leaves these filters to its interior router.
-		takes: func(f *fixture, c cell) bool { return !f.anonymous || !c.path.together },
 	},
 }
 
@@ -129,9 +127,9 @@ func attachCostlyFilter(f *fixture) {
 func attachManyFilters(f *fixture) {
 	attachWorker(f)
 	s := f.dial("filters", f.far, config.RoleNormal).begin(0, false, sessionWindow)
-	for i := range 25 {
+	for i := range 68 {
 		a := amqptest.Receiving(fmt.Sprint("filter", i), uint32(i), fmt.Sprintf("$share/s%d/%s", i, f.source))
-		withSelector(fmt.Sprintf("filler LIKE 'a%s' OR k = %d", strings.Repeat("_", 2700), i))(a.Source)
+		withSelector(fmt.Sprintf("filler LIKE 'a%s' OR k = %d", strings.Repeat("_", 1000), i))(a.Source)
 		s.attach(a)
 	}
 }

@@ -3,6 +3,7 @@ package guarantees
 import (
 	"bytes"
 	"fmt"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -21,6 +22,9 @@ import (
 
 const billing = "$share/billing/" + event
 
+// keepTime is how long a named subscription outlives its last worker.
+var keepTime = config.DefaultAddress().KeepSubscription
+
 // A shareRun has a shared subscription, and beside the sender a monitor whose accepted would hide its losses.
 type shareRun struct {
 	*run
@@ -35,7 +39,7 @@ var shareScenarios = []struct {
 	{name: "RefusedGoesToAnother", run: refusedGoesToAnother},
 	{name: "RefusedByAll", run: refusedByAll},
 	{name: "RefusedBesideStopped", run: refusedBesideStopped},
-	{name: "LastOutcomeReachesSender", run: lastOutcomeReachesSender},
+	{name: "FailureReachesSender", run: failureReachesSender},
 	{name: "Undeliverable", run: undeliverable},
 	{name: "RollingRestart", run: rollingRestart},
 	{name: "Poison", run: poisonMessage},
@@ -136,7 +140,7 @@ func (r *shareRun) wantLost(n int, why string) {
 		}
 	}
 	texts, want := r.problems(measure.SubscriptionLoss), fmt.Sprintf("%q has lost %d message", billing, n)
-	if lost != n || len(texts) != min(n, 1) || n > 0 && (!strings.Contains(texts[0], want) || !strings.Contains(texts[0], why)) {
+	if lost != n || len(texts) != min(n, 1) || n > 0 && (!strings.Contains(texts[0], want) || !regexp.MustCompile(why).MatchString(texts[0])) {
 		r.Errorf("%d messages are counted as lost, with the problems %q; want %d, and %q", lost, texts, n, why)
 	}
 }
@@ -159,13 +163,15 @@ func refusedGoesToAnother(r *shareRun) {
 func refusedByAll(r *shareRun) {
 	const n = 30
 	workers := []*worker{r.refuser(r.far, messaging.Released), r.refuser(r.far, tryAgain), r.refuser(r.near, messaging.Released)}
-	r.wantOutcomes(r.publish(n), messaging.StateAccepted)
+	r.wantOutcomes(r.publish(n), messaging.StateRejected)
 	for _, w := range workers {
-		if len(w.received) != maxRounds*n {
+		// The first round at an edge router may be over before its link to the other workers is attached.
+		hasExtraRound := strings.HasPrefix(r.near.router.ID, "E") && w.conn.router == r.near.router && len(w.received) == (maxRounds+1)*n
+		if len(w.received) != maxRounds*n && !hasExtraRound {
 			r.Errorf("%s was offered %d messages %d times, want %d times each", w.name, n, len(w.received), maxRounds)
 		}
 	}
-	r.wantLost(n, "refused")
+	r.wantLost(n, "used up its attempts")
 	r.sleep(11 * time.Minute)
 	if texts := r.problems(measure.SubscriptionLoss); len(texts) > 0 {
 		r.Errorf("long after the loss: %q", texts)
@@ -187,22 +193,22 @@ func refusedBesideStopped(r *shareRun) {
 	r.wantLost(0, "")
 }
 
-func lastOutcomeReachesSender(r *shareRun) {
+func failureReachesSender(r *shareRun) {
 	r.monitor.leave()
 	outcome := messaging.Released
 	w := r.refuser(r.far, outcome)
 	w.decide = func() messaging.DeliveryState { return outcome }
-	r.wantOutcomes(r.publish(1), messaging.StateReleased)
+	r.wantOutcomes(r.publish(1), messaging.StateRejected)
 	outcome = tryAgain
-	r.wantOutcomes(r.publish(1), messaging.StateModified)
-	if got := r.messages[1].outcomeRaw; !bytes.Equal(got, tryAgain.Raw) || len(w.received) != 2*maxRounds {
+	r.wantOutcomes(r.publish(1), messaging.StateRejected)
+	if got := r.messages[1].outcomeRaw; !bytes.Contains(got, []byte("sluice:job-failed")) || len(w.received) != 2*maxRounds {
 		r.Errorf("outcome %q after %d attempts", got, len(w.received))
 	}
 }
 
 func undeliverable(r *shareRun) {
 	w := r.refuser(r.far, messaging.Modified(true, true, nil))
-	r.wantOutcomes(r.publish(3), messaging.StateAccepted)
+	r.wantOutcomes(r.publish(3), messaging.StateRejected)
 	r.awaitEachOnce(3, w)
 	r.wantLost(3, "undeliverable")
 }
@@ -256,9 +262,14 @@ func poisonMessage(r *shareRun) {
 		w = r.holder(r.far, n)
 	}
 	w.become(working)
-	r.wantOutcomes(s, messaging.StateAccepted)
+	r.await(timeout, "all outcomes", func() bool { return !s.waiting() })
+	for _, m := range r.messages {
+		if (m.outcome == messaging.StateRejected) != (m.number == 1) || (m.outcome == messaging.StateAccepted) != (m.number > 1) {
+			r.Errorf("%v is %v", m, m.outcome)
+		}
+	}
 	r.awaitEachOnce(n-1, w)
-	r.wantLost(1, "crashing")
+	r.wantLost(1, "workers were lost")
 }
 
 func refusedAfterSenderLeft(r *shareRun) {
@@ -289,20 +300,19 @@ func sentAfterSenderLeft(r *shareRun) {
 	r.wantLost(0, "")
 }
 
-// A worker cannot speak as a router. Its other annotations reach the sender.
+// A worker cannot speak as a router.
 func forgedOutcome(r *shareRun) {
 	r.monitor.leave()
 	own := encoding.Map{{Key: refusalKey, Value: refusalText}}
-	want := messaging.Modified(true, true, mustEncode(own))
 	keys := []amqp.Symbol{"lost", "released", "returned", "workers", "crashes", "deliveries", "unmatched", "edge-only"}
-	outcome := want
+	outcome := messaging.Modified(true, true, mustEncode(own))
 	r.refuser(r.far, outcome).decide = func() messaging.DeliveryState { return outcome }
 	for i, key := range keys {
 		forged := encoding.Map{{Key: "x-opt-sluice." + key, Value: messaging.AppendDeliveryState(nil, messaging.Released)}}
 		outcome = messaging.Modified(true, true, mustEncode(append(forged, own...)))
-		r.wantOutcomes(r.publish(1), messaging.StateModified)
-		if got := r.messages[i].outcomeRaw; !bytes.Equal(got, want.Raw) {
-			r.Errorf("with %s the outcome is %q, want %q", key, got, want.Raw)
+		r.wantOutcomes(r.publish(1), messaging.StateRejected)
+		if got := r.messages[i].outcomeRaw; !bytes.Contains(got, []byte("undeliverable at a worker")) {
+			r.Errorf("with %s the outcome is %q", key, got)
 		}
 	}
 	r.wantLost(len(keys), "undeliverable")
@@ -316,10 +326,10 @@ func shareEnds(r *shareRun) {
 	r.sleep(propagation)
 	w.quit()
 	r.wantOutcomes(s, messaging.StateAccepted)
-	r.sleep(timeout)
+	r.sleep(keepTime + timeout)
 	r.holder(r.far, 0)
 	r.sleep(propagation)
-	r.wantLost(10, "last worker left")
+	r.wantLost(10, "keepSubscriptionSeconds")
 }
 
 func shareExpiry(r *shareRun) {
@@ -327,7 +337,7 @@ func shareExpiry(r *shareRun) {
 	s := r.publish(0)
 	s.sendWith(5, &messaging.Message{Header: &messaging.Header{HasTTL: true, TTL: 1000}})
 	r.wantOutcomes(s, messaging.StateAccepted)
-	r.wantLost(5, "expired")
+	r.wantLost(5, "expired|end of its ttl")
 }
 
 func shareSkipped(r *shareRun) {
@@ -347,7 +357,7 @@ func workerDiesInStream(r *shareRun) {
 	r.sleep(propagation)
 	s.stallAt = 0
 	s.conn.wake.Broadcast()
-	r.wantOutcomes(s, messaging.StateModified)
+	r.wantOutcomes(s, messaging.StateRejected)
 	r.awaitEachOnce(1, r.monitor)
 	r.wantLost(1, "")
 }
@@ -355,9 +365,9 @@ func workerDiesInStream(r *shareRun) {
 func workerReleasesStream(r *shareRun) {
 	r.refuser(r.far, messaging.Released)
 	r.size = size{bytes: 2 << 20}
-	r.wantOutcomes(r.publish(1), messaging.StateModified)
+	r.wantOutcomes(r.publish(1), messaging.StateRejected)
 	r.monitor.leave()
-	r.wantOutcomes(r.publish(1), messaging.StateReleased)
+	r.wantOutcomes(r.publish(1), messaging.StateRejected)
 	r.wantLost(2, "")
 }
 
@@ -475,8 +485,8 @@ func TestDeliveriesAreBounded(t *testing.T) {
 					r.awaitReceived(timeout, 1, w)
 					w.close()
 				}
-				r.wantOutcomes(s, messaging.StateModified)
-				r.wantLost(1, "refused")
+				r.wantOutcomes(s, messaging.StateRejected)
+				r.wantLost(1, "used up its attempts")
 			})
 		})
 	}
@@ -602,8 +612,11 @@ func TestSubscriberCountsItsLosses(t *testing.T) {
 			lost[row.Address] = row.Lost
 		}
 		texts := r.problems(measure.SubscriptionLoss)
+		reported := func(loss, cause string) bool {
+			return slices.ContainsFunc(texts, func(s string) bool { return strings.Contains(s, loss) && strings.Contains(s, cause) })
+		}
 		if len(lost) != 3 || lost[event] != 0 || lost[events+"/#"] != 3 || lost[events+"/*/open"] != 3 ||
-			len(texts) != 1 || !strings.Contains(texts[0], `"events/#" has lost 3 messages`) {
+			len(texts) != 2 || !reported(`"events/#" has lost 3 messages`, "expired") || !reported(`"events/*/open" has lost 3 messages`, "its subscriber") {
 			r.Errorf("lost %v, problems %q", lost, texts)
 		}
 	})

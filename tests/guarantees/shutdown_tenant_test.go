@@ -17,6 +17,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 	"sluice/tests/harness/slow"
+	"sluice/tests/raw"
 )
 
 // tenantLine is a line whose routers have the same queues under every prefix. Only the router knows has a listener for tenants.
@@ -292,6 +293,25 @@ func TestTenant_InheritedByAConfinedEdgeRouter(t *testing.T) {
 		w.conn.abort()
 		r.wantDeadLettersAt("eu/"+entries, dead, 3)
 	})
+}
+
+// A large message travels on a link of its own, and so has to name its address as the edge router does.
+func TestTenant_LargeMessagesReachAConfinedEdgeRouter(t *testing.T) {
+	for source, target := range map[string]string{"plain": "plain", "q": "q", "$share/s/" + bulletin: bulletin} {
+		for _, line := range []string{"A-E", "B-A-E"} {
+			t.Run(target+"/"+line, func(t *testing.T) {
+				c := tenantLine(line, "", confineEdges)
+				c.size, c.rtt = size{bytes: 200 << 10}, 10*time.Millisecond
+				executeWithoutLedger(t, c, func(r *run) {
+					w := r.worker(r.far, source, 10, 0)
+					r.sleep(2 * time.Second)
+					r.readySender(r.near, "acme/"+target).send(2)
+					r.readySender(r.near, "").sendWith(2, raw.To("acme/"+target))
+					r.awaitReceived(timeout, 4, w)
+				})
+			})
+		}
+	}
 }
 
 func TestTenant_DeadLettersWaitForTheirAddress(t *testing.T) {

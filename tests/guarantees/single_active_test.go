@@ -85,6 +85,31 @@ func TestSingleActive_DistantReceiversStartTogether(t *testing.T) {
 	}
 }
 
+// The interior router returns a job to the standby's edge router, and must not keep the later ones when the standby leaves too.
+func TestSingleActive_OrderWhenBothReceiversLeave(t *testing.T) {
+	for lag := time.Duration(0); lag < 60*time.Millisecond; lag += 10 * time.Millisecond {
+		t.Run(lag.String(), func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: paths[2], size: small, rtt: 60 * time.Millisecond}, func(r *run) {
+				active := r.worker(r.far, serial, 100, 0)
+				r.sleep(3 * time.Second)
+				standby := r.worker(r.near, serial, 0, 0)
+				s := r.readySender(r.near, serial)
+				r.sleep(3 * time.Second)
+				r.after(200*time.Millisecond, active.close)
+				r.after(200*time.Millisecond+lag, standby.close)
+				for range 80 {
+					s.send(1)
+					r.sleep(5 * time.Millisecond)
+				}
+				r.sleep(time.Second)
+				next := r.worker(r.far, serial, 100, 0)
+				r.awaitReceived(timeout, 80, active, next)
+				r.checkOrder(next)
+			})
+		})
+	}
+}
+
 func succession(r *run, standbys int) {
 	rng := rand.New(rand.NewPCG(rand.Uint64(), 0))
 	hire := func() {

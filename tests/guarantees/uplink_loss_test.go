@@ -64,27 +64,20 @@ func (f *fixture) loseUplink(bodyBytes int, sibling bool) {
 	}
 }
 
-// A stream that expires on its way up is not accepted, although a subscriber at the edge router has got it.
-func TestShareAtEdgeReportsExpiredStreams(t *testing.T) {
+// A worker at the publisher's edge router gets its streams directly, so they do not expire on a slow uplink.
+func TestShareAtEdgeNeedsNoUplink(t *testing.T) {
 	bubble.StreamAll(t)
 	p := path{name: "edge-up", routers: []string{"E", "A"}, configure: withAddressKinds(0)}
 	executeWithoutLedger(t, cell{path: p, size: small, rtt: 300 * time.Millisecond}, func(r *run) {
 		f := fixture{addressKind: addressKind{target: event}}
 		f.run = r
-		share := f.worker(f.near, billing, 100, 0)
-		f.worker(f.near, events+"/#", 100, 0)
+		share, live := f.worker(f.near, billing, 100, 0), f.worker(f.near, events+"/#", 100, 0)
 		f.sleep(propagation)
-		f.offer(f.newSender(), 6, 160<<10, traits{ttl: 240 * time.Millisecond})
+		all := f.offer(f.newSender(), 6, 160<<10, traits{ttl: 240 * time.Millisecond})
 		f.sleep(time.Minute)
-		missed := slices.DeleteFunc(slices.Clone(f.messages), func(m *message) bool { return slices.Contains(m.receivers, share) })
-		if !slices.ContainsFunc(missed, func(m *message) bool { return len(m.receivers) > 0 }) {
-			f.Errorf("no message has expired for the shared subscription alone")
-		}
-		for _, m := range missed {
-			if m.outcome == messaging.StateAccepted {
-				f.Errorf("%v is accepted, but has not reached %s", m, share.name)
-			}
-		}
+		f.wantReceived(share, all)
+		f.wantReceived(live, all)
+		f.wantOutcomes(all, messaging.StateAccepted)
 	})
 }
 
@@ -127,7 +120,7 @@ func TestEdgeCountsWhatExpiresOnItsWayUp(t *testing.T) {
 				}
 				for _, router := range f.routers {
 					for _, loss := range router.Inside().Shared.Table.Topics.RecentLosses() {
-						if loss.Key == "M0"+name || loss.Key == shareKey {
+						if loss.Key == shareKey {
 							counted += loss.Count
 						}
 					}
@@ -189,8 +182,8 @@ func TestShareReportsLossOfSmallStream(t *testing.T) {
 				f.sleep(time.Second)
 				failing.quit()
 				f.sleep(5 * time.Second)
-				if m := f.messages[0]; len(audit.received) != 1 || m.outcome != messaging.StateModified {
-					f.Errorf("%v is %v and the other subscription got %d; want modified and 1", m, m.outcome, len(audit.received))
+				if m := f.messages[0]; len(audit.received) != 1 || m.outcome != messaging.StateRejected {
+					f.Errorf("%v is %v and the other subscription got %d; want rejected and 1", m, m.outcome, len(audit.received))
 				}
 			})
 		})

@@ -43,8 +43,8 @@ func changeWayUp(f *fixture) {
 	switch {
 	case f.exchange:
 		f.readySender(f.near, f.source)
-	case f.workQueue && f.near.router.Address(f.source).Gate() == links.GateFull: // the jobs wait there, close to its high mark
-		f.sender(f.near, f.source)
+	case f.workQueue && f.near.router.Address(f.source).Gate() == links.GateFull, f.name == "shared": // the jobs wait there, close to its high mark
+		f.sender(f.near, f.addressKind.target)
 		f.sleep(propagation)
 	default:
 		f.readySender(f.near, f.addressKind.target)

@@ -22,6 +22,13 @@ func TestRecipes(t *testing.T) {
 	}
 }
 
+func TestRecipes_Events(t *testing.T) {
+	s := terminal.New(t)
+	s.InstallProton()
+	s.Repeated = regexp.MustCompile(`^(sort|ls) `)
+	s.Recipe("events")
+}
+
 func TestRecipes_OfficeAndShops(t *testing.T) {
 	s := terminal.New(t)
 	s.InstallProton()

@@ -37,6 +37,7 @@ func Manage() *cli.Command {
 			"   delete                   delete the entity with --name or --identity\n" +
 			"   close NUMBER             close the connection with this number\n" +
 			"   forget ROUTER            have all routers stop reporting that ROUTER is lost\n" +
+			"   unsubscribe NAME         end a shared or durable subscription that has no worker, and drop its messages\n" +
 			"   reattach [ADDRESS...]    complete pending changes of address settings at all routers, by disconnecting clients\n" +
 			"   get-log [limit=N]        print the latest lines of the log\n" +
 			"   get-mgmt-nodes           print the management addresses of the routers of the mesh\n" +
@@ -55,6 +56,7 @@ func Manage() *cli.Command {
 			"   sluice manage create --type address prefix=orders distribution=balanced\n" +
 			"   sluice manage update --type log --identity log/SERVER enable=debug+\n" +
 			"   sluice manage close 481930223 --router B\n" +
+			"   sluice manage unsubscribe billing                         # or '$share/billing/events/#'\n" +
 			"   sluice manage create --stdin < addresses.json             # a JSON object, or a list of them\n" +
 			"   sluice manage query --type connector --router B           # ask router B",
 		Flags: append(append([]cli.Flag{
@@ -96,8 +98,8 @@ type managing struct {
 // Operations are those with a meaning of their own here, and those that only
 // have a name.
 var Operations = []string{
-	"query", "read", "create", "update", "delete", "close", "forget", "reattach", "get-types", "get-attributes", "get-operations", "get-annotations",
-	"get-mgmt-nodes", "get-schema", "get-json-schema", "get-log",
+	"query", "read", "create", "update", "delete", "close", "forget", "unsubscribe", "reattach", "get-types", "get-attributes", "get-operations",
+	"get-annotations", "get-mgmt-nodes", "get-schema", "get-json-schema", "get-log",
 }
 
 // do does the operation.
@@ -115,6 +117,8 @@ func (m *managing) do(ctx context.Context) error {
 		return m.closeConnection(ctx)
 	case "forget":
 		return m.forgetRouter(ctx)
+	case "unsubscribe":
+		return m.unsubscribe(ctx)
 	case "reattach":
 		return m.reattach(ctx)
 	case "get-types", "get-attributes", "get-operations", "get-annotations":

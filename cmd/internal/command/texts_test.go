@@ -39,6 +39,10 @@ func TestAddressSectionsInOneLine(t *testing.T) {
 		{"live", config.Address{StreamAll: true}, "balanced, large messages are streamed"},
 		{"single", config.Address{SingleActive: true}, "balanced, a work queue with a single active receiver, " +
 			"a failing job is tried for 5m0s and then is rejected (no deadLetterAddress) or kept for more attempts if nobody would resend it"},
+		{"$share/s/t/a", config.Address{Pattern: "$share/s/t/a", ClientID: "till", Selector: "x = 1", SingleActive: true, DeadLetterAddress: "failed"},
+			`a declared subscription of the client ID "till" with the selector "x = 1", with a single active worker, ` +
+				`a failing job is tried for 5m0s and then goes to "failed"`},
+		{"jms", config.Address{DistributionOmitted: true, KeepSubscription: time.Hour}, "balanced, a named subscription outlives its workers for 1h0m0s"},
 		{"early", config.Address{WorkQueue: true, Retry: time.Second, AcceptWhen: "queued"}, queue +
 			"a failing job is tried for 1s and then is dropped (no deadLetterAddress), a job that is not durable is accepted when it is in memory"},
 	} {

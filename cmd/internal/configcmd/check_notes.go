@@ -35,10 +35,11 @@ func autoLinkNotes(cfg *config.Config) (notes []checkNote) {
 		if !found {
 			distribution = cfg.Router.DefaultDistribution
 		}
-		if !l.In && distribution == config.Topic {
+		if !l.In && l.Subscription() == "" && distribution == config.Topic {
 			notes = append(notes, checkNote{l.Pos, fmt.Sprintf("this autoLink sends the topic %q to a broker. While the broker is down, "+
 				"the topic accepts messages that the broker never gets. "+
-				"If the broker must store every message, replace distribution: topic with waypoint: yes", l.Address)})
+				"If the broker must store every message, declare the subscription %q in an address section, and make that the autoLink's address",
+				l.Address, "$share/broker/"+served.Text)})
 		}
 	}
 	return notes

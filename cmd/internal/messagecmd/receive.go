@@ -43,6 +43,7 @@ func Receive() *cli.Command {
 			&cli.StringFlag{Name: "selector", Usage: "receive only messages that match the JMS selector `CONDITION`"},
 			&cli.StringFlag{Name: "sql", Usage: "receive only messages that match the AMQP SQL filter `CONDITION`"},
 			&cli.StringFlag{Name: "share", Usage: "join the shared subscription `NAME` of a topic"},
+			&cli.BoolFlag{Name: "durable", Usage: "with --share: make the subscription durable, so that publishers wait for it after the command ends"},
 			&cli.IntFlag{Name: "credit", Value: 100, Usage: "grant credit for `N` messages (prefetch)"},
 			command.TimeoutFlag(0, "exit when no message has arrived for `TIME`"),
 			&cli.BoolFlag{Name: "drain", Usage: "exit once idle (the same as --timeout 1s)"},
@@ -129,6 +130,7 @@ type receiving struct {
 
 	subscription subscription
 
+	session  *goamqp.Session
 	receiver *goamqp.Receiver
 	inbox    client.Inbox
 	meter    client.Meter
@@ -149,7 +151,7 @@ func (r *receiving) attach(ctx context.Context, conn *goamqp.Conn, address strin
 	if err != nil {
 		return notAttached(ctx, err, address)
 	}
-	r.receiver = receiver
+	r.session, r.receiver = session, receiver
 	r.issued = 0
 	r.deliveryEnded()
 	return r.subscription.confirm(r.inbox.Attach(), address)
@@ -176,7 +178,7 @@ func (r *receiving) run(signals context.Context, k *connector, address string) e
 	stopProgress()
 	s := r.reporter.summary(&r.latency)
 	if err == nil || ctx.Err() != nil || errors.Is(err, errOutput) || errors.Is(err, client.ErrUndecodable) {
-		detach(k.conn, r.receiver) // what it has not settled goes back
+		r.leave(k.conn)
 	}
 	s.Outcomes = map[string]uint64{r.outcome: uint64(r.taken)}
 	r.reporter.finish(s)
@@ -196,6 +198,18 @@ func (r *receiving) run(signals context.Context, k *connector, address string) e
 		return command.Failed(client.Explain(err, address))
 	}
 	return nil
+}
+
+// leave makes sure that the peer has handled the outcomes. Unsettled messages go back when the link ends.
+// Closing a durable link would end its subscription, so such a link ends with its session.
+func (r *receiving) leave(conn *goamqp.Conn) {
+	if !r.subscription.durable {
+		_ = detach(conn, r.receiver)
+		return
+	}
+	ctx, done := context.WithTimeout(context.Background(), detachTimeout)
+	defer done()
+	_ = r.session.Close(ctx)
 }
 
 // frameBytes is what frames that carry no message amount to between two messages, at

@@ -12,12 +12,15 @@ import (
 )
 
 // A subscription has the filters and the name of the shared subscription that "sluice receive" requests in its attach.
-type subscription struct{ selector, sql, share string }
+type subscription struct {
+	selector, sql, share string
+	durable              bool
+}
 
 const sqlFilterCode = 0x120
 
 func newSubscription(c *cli.Context) (subscription, error) {
-	s := subscription{selector: c.String("selector"), sql: c.String("sql"), share: c.String("share")}
+	s := subscription{selector: c.String("selector"), sql: c.String("sql"), share: c.String("share"), durable: c.Bool("durable")}
 	if strings.TrimSpace(s.selector) == "" {
 		s.selector = ""
 	}
@@ -26,6 +29,9 @@ func newSubscription(c *cli.Context) (subscription, error) {
 	}
 	if c.IsSet("share") && (s.share == "" || strings.Contains(s.share, "|")) {
 		return s, command.Usagef("--share %q is not valid; use a name without |", s.share)
+	}
+	if s.durable && s.share == "" {
+		return s, command.Usagef("--durable needs --share, which gives the subscription its name")
 	}
 	return s, checkTextOptions(c, "selector", "sql", "share")
 }
@@ -42,6 +48,11 @@ func (s subscription) request(o *goamqp.ReceiverOptions) *goamqp.ReceiverOptions
 		o.Name = s.share + "|global-volatile1"
 		o.SourceCapabilities = []string{"topic", "shared", "global"}
 		o.DesiredCapabilities = []string{"SHARED-SUBS"}
+	}
+	if s.durable {
+		o.Name = s.share + "|global"
+		o.SourceDurability = goamqp.DurabilityUnsettledState
+		o.SourceExpiryPolicy = goamqp.ExpiryPolicyNever
 	}
 	return o
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -68,6 +70,10 @@ func tap(c *cli.Context) error {
 		return command.Usagef("--rate must be from 1 to %d, but is %d", maxTapRate, rate)
 	case wait < time.Millisecond || wait > time.Minute:
 		return command.Usagef("--wait must be from 1ms to 1m, but is %v", wait)
+	}
+	if rest, named := strings.CutPrefix(source, "$share/"); named { // it may still be an ordinary address
+		_, topic, _ := strings.Cut(rest, "/")
+		_, _ = fmt.Fprintf(c.App.ErrWriter, "sluice: a tap sees a subscription's messages under their topics; to see them, tap %q\n", topic)
 	}
 	signals, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()

@@ -46,9 +46,21 @@ var defaultChanges = []difference{
 		"A work queue tries a failing job for 300 s instead of about 4 s, and without a limit if giving up would lose it. " +
 			"A router that loses jobs when it stops exits with status 4.",
 		"If producers need a quick rejection, set retrySeconds: 1 in the section."},
+	{anyAddress(keepsSubscriptions),
+		"A durable subscription to a topic outlives its last subscriber for 300 s, and misses no message. " +
+			"Publishers wait for it in that time, and hear rejected if no subscriber returns.",
+		"To end it with its last subscriber, set keepSubscriptionSeconds: 0, which sluice 0.8 does not know, in each section that " +
+			"can match a topic, including a JMS topic, and in one with the pattern #" + catchAll},
 	{listeners(func(l *config.Listener) bool { return carriesClients(l) && l.IdleTimeoutOmitted }),
 		"A silent client is disconnected after 60 s, or 150 s with http, instead of 16 s. Busy workers stay connected, but a vanished client is noticed later.",
 		"For the old default, set idleTimeoutSeconds: 16 in the listener."},
+}
+
+// keepsSubscriptions reports whether a section's addresses can be topics whose subscriptions are kept for the default time.
+// JMS clients can use an address as a topic unless its section decides the distribution.
+func keepsSubscriptions(a *config.Address) bool {
+	canBeTopic := a.Distribution == config.Topic || !a.DecidesDistribution()
+	return canBeTopic && a.KeepSubscription == config.DefaultAddress().KeepSubscription
 }
 
 // anyAddress returns a condition that holds if meets does for some address section, or for the addresses that match none.

@@ -124,7 +124,7 @@ func TestUpgradeReport(t *testing.T) {
 		"oauthProvider: {name: p, issuer: 'https://idp', audiences: a, groupsClaim: groups}\nlistener: {host: localhost, oauthProvider: p}\n" +
 			"policy: {enableVhostPolicy: yes}\nvhost: [" + with(tenant, "a") + ", " + with(tenant, "b") + "]": `error: a login that names the group "staff"`,
 	} {
-		p := upgrade(t, "old.yaml", strings.ReplaceAll(text, "listener: {", "listener: {idleTimeoutSeconds: 16, ")+"\naddress: {pattern: '#', wholeBytes: 0, withoutReceiver: pause}")
+		p := upgrade(t, "old.yaml", strings.ReplaceAll(text, "listener: {", "listener: {idleTimeoutSeconds: 16, ")+"\naddress: {pattern: '#', wholeBytes: 0, withoutReceiver: pause, keepSubscriptionSeconds: 0}")
 		if got := strings.Join(append(p.Notice, p.Blockers...), "\n") + p.Mistakes.Error(); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s\ngot %q, want %q", text, got, want)
 		}
@@ -139,6 +139,27 @@ func TestUpgradeReportsGathering(t *testing.T) {
 	} {
 		p := upgrade(t, "old.yaml", "listener: {host: localhost}\naddress: ["+sections+"]")
 		if got := strings.Contains(strings.Join(p.Notice, "\n"), "set wholeBytes: 0"); got != want || p.Config == nil {
+			t.Errorf("%q: the report has %q; %v", sections, p.Notice, p.Mistakes)
+		}
+	}
+}
+
+func TestUpgradeReportsKeptSubscriptions(t *testing.T) {
+	const all = "{pattern: '#', keepSubscriptionSeconds: 0}"
+	for sections, want := range map[string]bool{
+		"": true,
+		"{prefix: a, distribution: topic, keepSubscriptionSeconds: 0}": true, // other addresses can be JMS topics
+		all + ", {prefix: a, distribution: topic}":                     true,
+		all + ", {prefix: a, wholeBytes: 1Mi}":                         true,
+
+		all: false,
+		all + ", {prefix: a, distribution: topic, keepSubscriptionSeconds: 60}": false,
+		all + ", {prefix: a, workQueue: true}":                                  false,
+		all + ", {prefix: a, distribution: multicast}":                          false,
+		all + ", {pattern: $share/s/a}":                                         false,
+	} {
+		p := upgrade(t, "old.yaml", "listener: {host: localhost}\naddress: ["+sections+"]")
+		if got := strings.Contains(strings.Join(p.Notice, "\n"), "set keepSubscriptionSeconds: 0"); got != want || p.Config == nil {
 			t.Errorf("%q: the report has %q; %v", sections, p.Notice, p.Mistakes)
 		}
 	}

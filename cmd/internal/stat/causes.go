@@ -2,10 +2,13 @@ package stat
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"sluice/cmd/internal/management"
+	"sluice/router/address/subscription"
 	"sluice/router/control/measure"
 	"sluice/router/control/schema"
 )
@@ -46,12 +49,18 @@ func (p *problem) accountsFor(effect *problem) bool {
 	return effect.cause != "" && (p.cause == effect.cause || slices.Contains(p.explains, effect.cause))
 }
 
+// concerns reports whether p is about an address, or about a named subscription that gets the messages of that address.
+func (p *problem) concerns(address string) bool {
+	s, named := subscription.ParsePublic(p.address)
+	return p.address == address || (named && s.Address != "" && s.Matches(address))
+}
+
 // blocks reports whether p can make a sender to its address wait now. connection is the number of that sender's connection.
 // Past losses, refusals of other clients and the like cannot.
 func (p *problem) blocks(connection string) bool {
 	switch p.kind {
-	case measure.NoReceivers, measure.StuckReceiver, measure.SlowSubscriber, measure.WaitingStream, measure.RedeliveryQuota,
-		measure.SlowFilters, measure.FailingAutoLink, measure.RefusedTopic, measure.WrongSpelling:
+	case measure.NoReceivers, measure.AbsentSubscription, measure.StuckReceiver, measure.SlowSubscriber, measure.WaitingStream,
+		measure.RedeliveryQuota, measure.SlowFilters, measure.FailingAutoLink, measure.RefusedTopic, measure.WrongSpelling:
 		return true
 	case measure.FullAddress, measure.UnsettledLimit: // with a connection, they are limits of one sender
 		return p.connection == "" || p.connection == connection
@@ -72,7 +81,7 @@ func Diagnose(ctx context.Context, routers []Router, address, connection string)
 		return "", err
 	}
 	effects := slices.DeleteFunc(slices.Clone(all), func(i *item) bool {
-		return i.problem.address != address || !i.problem.blocks(connection)
+		return !i.problem.concerns(address) || !i.problem.blocks(connection)
 	})
 	for _, root := range rootCauses(all) {
 		if slices.ContainsFunc(effects, func(i *item) bool { return root.problem.accountsFor(i.problem) }) {
@@ -80,6 +89,29 @@ func Diagnose(ctx context.Context, routers []Router, address, connection string)
 		}
 	}
 	return "", nil
+}
+
+// AbsentSubscription describes a subscription to the topic that has no worker and holds up the router's publishers, or returns "".
+// Unlike Diagnose, it does not wait for the absence to become a problem. The text is escaped.
+func AbsentSubscription(ctx context.Context, r Router, topic string) string {
+	q := management.Query{Type: schema.Prefix + "subscription", Wanted: []string{"key", "lifetime", "holdsPublishers", "absentSeconds", "endsInSeconds"}}
+	q.Where = []management.Condition{{Attributes: []string{"holdsPublishers"}, In: []string{"true"}}}
+	rows, _ := readAll(ctx, r, q)
+	i := slices.IndexFunc(rows, func(s Record) bool { return s.yes("holdsPublishers") && measure.Subscribes(s.text("key"), topic) })
+	if i < 0 {
+		return ""
+	}
+	s := &rows[i]
+	seconds := func(attribute string) time.Duration {
+		n, _ := s.number(attribute)
+		return time.Duration(n) * time.Second
+	}
+	name, _ := measure.SubscriptionSource(s.text("key"))
+	text := fmt.Sprintf("Publishers wait for the %s subscription %q, which has had no worker for %v", s.text("lifetime"), name, seconds("absentSeconds"))
+	if left := seconds("endsInSeconds"); left > 0 {
+		text += fmt.Sprintf(" and ends in %v; \"sluice manage unsubscribe\" ends it now", left)
+	}
+	return management.Printable(text)
 }
 
 // maxSearchedLinks is the largest number of links at which SenderWait searches a router, which has to visit all of them.

@@ -11,6 +11,7 @@ import (
 
 	"sluice/cmd/internal/management"
 	"sluice/router/address"
+	"sluice/router/address/subscription"
 	"sluice/router/control/measure"
 	"sluice/router/control/schema"
 )
@@ -35,6 +36,12 @@ var sectionQuery = management.Query{
 	Type: schema.Prefix + "router.config.address", Wanted: []string{"prefix", "pattern", "workQueue", "singleActive", "deadLetterAddress"},
 }
 
+// subscriptionQuery reads the named subscriptions, which are work queues even while they have no traffic.
+var subscriptionQuery = management.Query{
+	Type: schema.Prefix + "subscription", Wanted: []string{"key", "kind", "lifetime"},
+	Selection: management.Selection{Where: []management.Condition{{Attributes: []string{"kind"}, In: []string{"shared"}}}},
+}
+
 // unreachableQuery reads the routers that a router misses at this moment.
 var unreachableQuery = management.Query{Type: schema.Prefix + "router", Wanted: []string{"unreachableRouters"}}
 
@@ -56,12 +63,14 @@ type section struct {
 	name, deadLetterAddress string // name is the prefix or the pattern
 	pattern                 address.Pattern
 	isQueue                 bool
+	declares                bool // it declares the subscription with its name, and applies to no address
 }
 
 // A queueReport is the answer of one router.
 type queueReport struct {
 	traffic  []Record
 	sections []section
+	named    []string // the names of its named subscriptions
 	absent   []string // IDs of the routers that it misses
 }
 
@@ -153,6 +162,15 @@ func readQueues(ctx context.Context, r Router, findAbsent bool) (*queueReport, e
 	for i := range sections {
 		report.sections = append(report.sections, sectionOf(&sections[i]))
 	}
+	subscriptions, err := readAll(ctx, r, subscriptionQuery)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range subscriptions {
+		if name, ok := measure.SubscriptionSource(s.text("key")); ok && s.text("lifetime") != "" { // in sluice 0.8 it is no work queue
+			report.named = append(report.named, name)
+		}
+	}
 	if !findAbsent {
 		return report, nil
 	}
@@ -198,6 +216,7 @@ func sectionOf(r *Record) section {
 		parse = address.ParsePrefix
 	}
 	s.pattern, _ = parse(s.name)
+	_, s.declares = subscription.ParsePublic(s.name)
 	return s
 }
 
@@ -206,8 +225,12 @@ func (t *queueTotals) add(report *queueReport) {
 		t.absent[id] = true
 	}
 	var sections address.Tree[section]
+	declared := make(map[string]section)
 	for _, s := range report.sections {
-		if s.pattern.IsZero() {
+		if s.declares {
+			declared[s.name] = s
+		}
+		if s.pattern.IsZero() || s.declares {
 			continue
 		}
 		sections.Insert(s.pattern, s)
@@ -215,17 +238,18 @@ func (t *queueTotals) add(report *queueReport) {
 			t.sections[s.pattern] = s
 		}
 	}
+	for _, name := range report.named {
+		total := t.totalOf(name)
+		total.isQueue = true
+		total.deadLetterAddress = cmp.Or(total.deadLetterAddress, declared[name].deadLetterAddress)
+	}
 	for i := range report.traffic {
 		r := &report.traffic[i]
 		name := r.text("address")
 		if r.yes("dynamic") || r.yes("linkRouted") || name == "(other addresses)" || name == "(other topics)" {
 			continue
 		}
-		total := t.addresses[name]
-		if total == nil {
-			total = new(addressTotal)
-			t.addresses[name] = total
-		}
+		total := t.totalOf(name)
 		total.addFigures(r)
 		// A router keeps the counters of a queue for a while after its last use, but reports no settings with them.
 		s, _ := sections.Match(name)
@@ -240,6 +264,14 @@ func (t *queueTotals) add(report *queueReport) {
 			t.used[s.pattern] = true
 		}
 	}
+}
+
+// totalOf returns the total of an address, which it creates if necessary.
+func (t *queueTotals) totalOf(name string) *addressTotal {
+	if t.addresses[name] == nil {
+		t.addresses[name] = new(addressTotal)
+	}
+	return t.addresses[name]
 }
 
 // addFigures adds the row of one router.

@@ -4,7 +4,7 @@ var queues = &View{
 	Name: "queues", Also: []string{"queue", "work-queues"}, About: "jobs and workers of each work queue, added up over the whole mesh",
 	names: []string{"address"}, order: []string{"queue"}, combine: combineQueues,
 	columns: []Column{
-		of(text, "queue", "address").cut(16).meaning("Address of the work queue, or the prefix or pattern of queues that are not in use."),
+		of(text, "queue", "address").cut(16).meaning("Address of the work queue or named subscription, or the prefix or pattern of queues that are not in use."),
 		of(count, "waiting", "waiting").meaning("Jobs that wait for a worker, or are on their way to one."),
 		of(count, "in-progress", "inProgress").meaning("Jobs that workers have received and not yet settled, including prefetched ones."),
 		of(count, "retrying", "retrying").marks(some).meaning("Jobs that have failed, and wait for their next attempt."),

@@ -10,18 +10,22 @@ import "sluice/amqp/messaging"
 // or by modifying it without undeliverable-here. The next router returns a message to have it sent elsewhere.
 
 // Keep says why an address has kept the bytes of a message after sending it. The order of the values matters: each value
-// from KeepForDeparture on may allow a retry after a receiver has had the message.
+// from KeepForRepeat on may allow a retry after a receiver has had the message.
 type Keep uint8
 
 const (
 	KeepNot          Keep = iota // the bytes are not kept
 	KeepForReturn                // in case the next router returns the message
+	KeepForRepeat                // in case a topic's subscriber fails, and then only for that subscriber; only while memory is spare
 	KeepForDeparture             // for a return, and in case the receiver leaves or is lost; only while memory is spare
 	KeepForLoss                  // for the same cases, within a quota that stops the receiver
 	KeepForRefusal               // for both of these, and in case a worker refuses the message
 	KeepForRollback              // in case a subscriber rolls it back, and then only for that subscriber
 	KeepForRelease               // in case the receiver detaches cleanly without having processed it
 )
+
+// forSubscriber reports whether the message can be sent again only to the receiver that has had it.
+func (k Keep) forSubscriber() bool { return k == KeepForRepeat || k == KeepForRollback }
 
 // Outgoing is the state of an outgoing delivery.
 type Outgoing struct {
@@ -48,6 +52,7 @@ const (
 	AfterRelease                      // the receiver detaches cleanly without having processed it
 	AfterRefusal                      // a worker of a shared subscription or work queue refuses it
 	AfterLoss                         // the receiver is lost
+	AfterFailure                      // a topic's subscriber releases or modifies it, and stays attached
 )
 
 // Any reports whether r contains at least one of the events.
@@ -59,11 +64,14 @@ func (o Outgoing) Retries() (r Retries) {
 	if o.Keep != KeepNot && o.PeerReturns {
 		r |= AfterReturn
 	}
-	if o.Keep < KeepForDeparture || o.answered() {
+	if o.Keep < KeepForRepeat || o.answered() {
 		return r
 	}
 	if o.Transacted {
 		r |= AfterRollback
+	}
+	if o.Keep == KeepForRepeat {
+		return r | AfterFailure
 	}
 	if o.Queue {
 		r |= AfterRelease
@@ -113,6 +121,7 @@ type Disposition struct {
 	Job           bool // the message is at a work queue
 	DeadLetters   bool // the job has a dead-letter address at this router
 	LastRollback  bool // one more failed attempt would reach the limit for rollbacks
+	LastRepeat    bool // the subscriber has had its last attempt at the message
 	LinkGone      bool // the state comes from a transaction that has outlasted the link
 	// Closing says that Qpid JMS has stopped the link. For a consumer that is closed before its messages are
 	// acknowledged, it then releases what it has prefetched, and detaches later.
@@ -124,7 +133,7 @@ type Disposition struct {
 func OnDisposition(d Disposition, state messaging.DeliveryState) Action {
 	redeliver := d.redelivers(state)
 	switch {
-	case redeliver && d.Keep != KeepForRollback:
+	case redeliver && !d.Keep.forSubscriber():
 		return Retry
 	case redeliver && !d.LinkGone:
 		return RetrySame
@@ -138,13 +147,16 @@ func OnDisposition(d Disposition, state messaging.DeliveryState) Action {
 	return Report
 }
 
-// redelivers reports whether the receiver has rolled the message back, or has released it unseen.
+// redelivers reports whether the receiver has rolled the message back, has released it unseen, or is a subscriber that has
+// failed to process it.
 func (d Disposition) redelivers(state messaging.DeliveryState) bool {
 	switch retries := d.Retries(); {
 	case !d.Sent, (d.LastRollback || d.Job) && CountsAsAttempt(state): // a job that is rolled back counts as refused
 		return false
 	case retries.Any(AfterRollback):
 		return asksForRedelivery(state)
+	case retries.Any(AfterFailure):
+		return !d.LastRepeat && asksForRedelivery(state)
 	case retries.Any(AfterRelease) && !retries.Any(AfterRefusal):
 		return d.Closing && state.Kind == messaging.StateReleased
 	}
@@ -153,7 +165,7 @@ func (d Disposition) redelivers(state messaging.DeliveryState) bool {
 
 // refused reports whether state is a worker's refusal, after which other workers may get the message.
 func (d Disposition) refused(state messaging.DeliveryState) bool {
-	if !d.Retries().Any(AfterRefusal) {
+	if !d.Retries().Any(AfterRefusal) || IsUnmatched(&state) {
 		return false
 	}
 	r, ok := ParseRefusal(state, d.PeerReturns)

@@ -81,6 +81,7 @@ var (
 	redelivering = Outgoing{Sent: true, Keep: KeepForLoss}
 	transacted   = Outgoing{Sent: true, Keep: KeepForLoss, Transacted: true}
 	subscriber   = Outgoing{Sent: true, Keep: KeepForRollback, Transacted: true}
+	listener     = Outgoing{Sent: true, Keep: KeepForRepeat}
 	jmsConsumer  = Outgoing{Sent: true, Keep: KeepForRelease, Queue: true}
 	worker       = Outgoing{Sent: true, Keep: KeepForRefusal}
 	jmsWorker    = Outgoing{Sent: true, Keep: KeepForRefusal, Queue: true, Transacted: true}
@@ -150,6 +151,10 @@ func TestOnDisposition(t *testing.T) {
 		"a rollback in mid-message":             {Disposition{Outgoing: halfSent(transacted)}, Failed, Report},
 		"a subscriber's rollback":               {Disposition{Outgoing: subscriber}, Failed, RetrySame},
 		"that subscriber has gone":              {Disposition{Outgoing: subscriber, LinkGone: true}, Failed, Report},
+		"a subscriber releases":                 {Disposition{Outgoing: listener}, released, RetrySame},
+		"a subscriber fails":                    {Disposition{Outgoing: listener}, Failed, RetrySame},
+		"a subscriber's last attempt":           {Disposition{Outgoing: listener, LastRepeat: true}, released, Report},
+		"a subscriber's annotations":            {Disposition{Outgoing: listener}, annotated, Report},
 		"a closing consumer's prefetch":         {Disposition{Outgoing: jmsConsumer, Closing: true}, released, Retry},
 		"a closing consumer's failure":          {Disposition{Outgoing: jmsConsumer, Closing: true}, Failed, Report},
 		"an open consumer releases":             {Disposition{Outgoing: jmsConsumer}, released, Report},
@@ -305,7 +310,7 @@ func TestOnEnd(t *testing.T) {
 		{End{Cause: ByReceiver, Sender: IgnoresOutcome, Expired: true}, &undeliverable, refused(NotLost)},
 		{End{Cause: ByLink, Sender: IgnoresOutcome, ToRouter: true, Expired: true}, &undeliverable, Verdict{Missed: true}},
 		{End{Cause: ByReceiver, Sender: Presettled, ToRouter: true, Expired: true}, &undeliverable, refused(NotLost)},
-		{End{Cause: ByReceiver, AcceptedEarly: true}, &rejected, Verdict{Missed: true}},
+		{End{Cause: ByReceiver, AcceptedEarly: true}, &rejected, Verdict{Missed: true, Final: true}},
 		{End{Cause: ByLinkEnd, AcceptedEarly: true, Queue: true}, &Failed, Verdict{Missed: true, Loss: LostFailed}},
 		// No outcome.
 		{End{Cause: ByTransfer, Sender: Presettled, SenderWaits: true}, nil, Verdict{}},

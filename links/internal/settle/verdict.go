@@ -95,7 +95,7 @@ func OnEnd(e End, m Message, outcome *messaging.DeliveryState) Verdict {
 		v.Loss = e.loss(outcome)
 	}
 	v.Missed = v.Missed || (m.Job && e.Cause == ByLink && !e.Aborted) // the job is too large for its worker
-	v.Final = v.Missed && e.Cause == ByReceiver && !e.AcceptedEarly
+	v.Final = v.Missed && e.Cause == ByReceiver && (!e.AcceptedEarly || !e.Queue)
 	if e.Fanout && v.Loss != NotLost {
 		// A multicast message is not lost because one receiver has detached, unless that was its last receiver.
 		v.IfLast = v.Loss == LostNoReceiver || (e.Cause == ByLinkEnd && !e.ToRouter)

@@ -8,6 +8,7 @@
 //	probe.go   whether Artemis is asked for a queue
 //	stranded.go  when a link that Artemis has drained is replaced
 //	outbound.go  which addresses have an out auto-link
+//	subscriptions.go  auto-links that are workers of declared subscriptions
 //	status.go  what management shows
 //
 // There is a link for each pair of an auto-link and a connection to a container that it

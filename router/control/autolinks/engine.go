@@ -126,9 +126,10 @@ func (e *Engine) Step(now time.Time, ev Event) {
 
 func (l *link) enter(now time.Time, s state) { l.state, l.since = s, now }
 
-// begin has an auto-link attached to a container, if it means that.
+// begin has an auto-link attached to a container, if it means that. If an earlier link is still leaving, ended does so.
 func (e *Engine) begin(now time.Time, autoLink uint64, c *containers.Container) {
-	if !e.wanted[autoLink].Selects(c) {
+	p := Pair{autoLink, c.Connection}
+	if l := e.links[p]; !e.wanted[autoLink].Selects(c) || (l != nil && l.state == leaving) {
 		return
 	}
 	s := suspect{autoLink, c.ID, c.Name}
@@ -139,7 +140,6 @@ func (e *Engine) begin(now time.Time, autoLink uint64, c *containers.Container) 
 	}
 	l.enter(now, waiting)
 	l.kind = nodeUnknown
-	p := Pair{autoLink, c.Connection}
 	e.links[p], e.due[p] = l, struct{}{}
 }
 
@@ -169,6 +169,7 @@ func (e *Engine) ended(now time.Time, p Pair, failure bool) {
 	}
 	if l.state == leaving {
 		e.forget(p)
+		e.begin(now, p.AutoLink, e.containers[p.Connection]) // it may have been added again
 		return
 	}
 	if l.kind = nodeUnknown; !failure {

@@ -14,7 +14,7 @@ type outbound struct {
 
 // count records that an auto-link has been added (n = 1) or removed (n = -1).
 func (u *outbound) count(cfg *config.AutoLink, self address.Identity, n int) {
-	if cfg.In {
+	if cfg.In || cfg.Subscription() != "" { // a subscription keeps its jobs by itself
 		return
 	}
 	if u.links == nil {

@@ -48,7 +48,7 @@ func (a *Agent) Queue(at *containers.Container, name address.Address, in bool) (
 	byID := a.serving(queueKey{name, in})
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		cfg := byID[id]
-		if !(containers.Selector{ID: cfg.ContainerID, Name: cfg.Connection}).Selects(at) {
+		if !selector(&cfg).Selects(at) {
 			continue
 		}
 		if refusal := at.Authorize(in, cfg.Address); refusal != nil {

@@ -59,3 +59,23 @@ func TestAutoLink_FeedsMulticastInAMesh(t *testing.T) {
 		}
 	}
 }
+
+func TestAutoLink_ForSubscription(t *testing.T) {
+	const sections = "address: [{prefix: t, distribution: topic}, {prefix: acme.t, distribution: topic}, " +
+		"{pattern: '$share/s/t/#', selector: a = 1}, {pattern: 'acme/$share/s/t/a'}]\n"
+	for link, want := range map[string]string{
+		"'$share/s/t/#', direction: out, externalAddress: q":                "",
+		"'acme/$share/s/t/a', direction: out, externalAddress: q":           "",
+		"'$share/s/t/a', direction: out, externalAddress: q":                `is not declared; add an address section with pattern: "$share/s/t/a"`,
+		"'$share/s', direction: out, externalAddress: q":                    "is not declared",
+		"'$share/s/t/#', direction: in, externalAddress: q":                 "use direction: out",
+		"'$share/s/t/#', direction: out":                                    "needs externalAddress",
+		"'$share/s/t/#', direction: out, externalAddress: q, phase: 1":      "remove phase",
+		"'$share/s/t/#', direction: out, externalAddress: q, fallback: yes": "remove fallback",
+	} {
+		got := mistakesOf("x.yaml", sections+"autoLink: {containerId: b, address: "+link+"}")
+		if (want == "" && got != "") || !strings.Contains(got, want) {
+			t.Errorf("%s\ngot %q, want %q", link, got, want)
+		}
+	}
+}

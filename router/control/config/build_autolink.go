@@ -6,6 +6,7 @@ import (
 
 	"sluice/router/address"
 	"sluice/router/address/reserved"
+	"sluice/router/address/subscription"
 )
 
 // AutoLink is an autoLink entity: a link that the router attaches to containers by itself.
@@ -42,7 +43,24 @@ func (a *AutoLink) Direction() string {
 // At is the name of the address at the container.
 func (a *AutoLink) At() string { return cmp.Or(a.ExternalAddress, a.Address) }
 
-// Serves is the address that it takes messages from, or gives them to.
+// Subscription returns the name of the declared subscription whose worker the auto-link is, as subscription.Spec.Public has it.
+// It returns "" if the auto-link is for an ordinary address.
+func (a *AutoLink) Subscription() string {
+	if s, is := subscription.ParsePublic(address.Trim(a.Address)); is {
+		return s.Public()
+	}
+	return ""
+}
+
+// TakesFrom reports whether the auto-link sends the messages of the address with this key to its container.
+func (a *AutoLink) TakesFrom(key string, self address.Identity) bool {
+	if s, hidden := subscription.ParseKey(key); hidden {
+		return !a.In && a.Subscription() == s.Public()
+	}
+	return !a.In && a.Serves(self).Key() == key
+}
+
+// Serves is the address that it takes messages from, or gives them to, unless it is for a Subscription.
 func (a *AutoLink) Serves(self address.Identity) address.Address {
 	phase := '0' + byte(a.Phase)
 	if a.Fallback && !a.In {
@@ -54,13 +72,17 @@ func (a *AutoLink) Serves(self address.Identity) address.Address {
 func (b *builder) addAutoLink(e *entity) {
 	a := decode(e, AutoLink{Pos: e.pos})
 	a.In = e.text("direction") == "in"
-	if e.get("phase") == nil && !a.Fallback {
-		if a.In {
-			a.Phase = 1
+	if a.Subscription() != "" {
+		b.checkWorker(e, &a)
+	} else {
+		b.checkMobile(e, "address")
+		if e.get("phase") == nil && !a.Fallback {
+			if a.In {
+				a.Phase = 1
+			}
+			b.unphased = append(b.unphased, len(b.config.AutoLinks))
 		}
-		b.unphased = append(b.unphased, len(b.config.AutoLinks))
 	}
-	b.checkMobile(e, "address")
 	b.terminus(e, &a)
 	switch {
 	case a.ContainerID != "" && a.Connection != "":
@@ -69,6 +91,36 @@ func (b *builder) addAutoLink(e *entity) {
 		b.warn(e.pos, "the autoLink for %s has no effect; set containerId or connection in it", quoted(a.Address))
 	}
 	b.config.AutoLinks = append(b.config.AutoLinks, a)
+}
+
+// checkWorker reports the errors in an auto-link for a subscription that can be found without reading other sections.
+func (b *builder) checkWorker(e *entity, a *AutoLink) {
+	switch {
+	case a.In:
+		b.mistake(e.posOf("direction"), "an autoLink can only receive from a subscription; use direction: out, or give it the address of the topic")
+	case a.ExternalAddress == "":
+		b.mistake(e.posOf("address"), "the autoLink for the subscription %s needs externalAddress, the name of the queue at the broker", quoted(a.Address))
+	case a.Fallback:
+		b.mistake(e.posOf("fallback"), "a subscription has no fallback; remove fallback")
+	case a.Phase != 0:
+		b.mistake(e.posOf("phase"), "a subscription has no phases; remove phase")
+	}
+}
+
+// checkWorkersDeclared reports each auto-link for a subscription that no section declares.
+func (b *builder) checkWorkersDeclared() {
+	declared := make(map[string]bool)
+	for i := range b.config.Addresses {
+		if s, is := subscription.ParsePublic(address.Trim(b.config.Addresses[i].Pattern)); is {
+			declared[s.Public()] = true
+		}
+	}
+	for i := range b.config.AutoLinks {
+		l := &b.config.AutoLinks[i]
+		if name := l.Subscription(); name != "" && !l.In && !declared[name] {
+			b.mistake(l.Pos, "the subscription of this autoLink is not declared; add an address section with pattern: %s", quoted(name))
+		}
+	}
 }
 
 // checkMobile reports an attribute that is not the address of clients, which may be anywhere
@@ -95,6 +147,7 @@ func (b *builder) checkAutoLinks() {
 		tree.Insert(b.config.Addresses[i].Match, &b.config.Addresses[i])
 	}
 	b.checkPhases(&tree)
+	b.checkWorkersDeclared()
 }
 
 // checkPhases warns of auto-links whose messages nobody gets, or that get none, because the

@@ -23,6 +23,7 @@ func (b *builder) checkTogether() {
 	b.checkAutoLinks()
 	b.checkBindings()
 	b.checkDeadLetters()
+	b.checkDeclaredTopics()
 	if len(b.config.Listeners) == 0 && len(b.config.Connectors) == 0 && len(b.mistakes) == 0 {
 		b.warn(b.config.Router.Pos, "there is neither a listener nor a connector, so nobody can connect")
 	}
@@ -194,7 +195,7 @@ func (b *builder) checkRoutes() {
 		if l.In {
 			routes, use = &receive, "receive from"
 		}
-		if r, ok := routes.Match(address.Parse(l.Address, address.Identity{}).Text); ok {
+		if r, ok := routes.Match(address.Parse(l.Address, address.Identity{}).Text); ok && l.Subscription() == "" {
 			b.warn(l.Pos, "clients that %s %s do not use this autoLink, because the %s of the linkRoute %s also matches; change the address here, or the linkRoute", use, quoted(l.Address), spelling(r.Prefix, r.Pattern), refer(l.Pos, r.Pos))
 		}
 	}

@@ -4,11 +4,11 @@ package config
 // meaningless.
 func (b *builder) warnMeaningless(e *entity, d Distribution) {
 	for _, name := range map[Distribution][]string{
-		Unavailable: {"redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds", "withoutReceiver"},
-		Multicast:   {"redeliver"},
+		Unavailable: {"redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds", "withoutReceiver", "keepSubscriptionSeconds"},
+		Multicast:   {"redeliver", "keepSubscriptionSeconds"},
 		Topic:       {"redeliver", "withoutReceiver"},
-		Balanced:    {"multicastPatienceSeconds"},
-		Closest:     {"multicastPatienceSeconds"},
+		Balanced:    {"multicastPatienceSeconds", "keepSubscriptionSeconds"},
+		Closest:     {"multicastPatienceSeconds", "keepSubscriptionSeconds"},
 	}[d] {
 		if g := e.get(name); g != nil && !g.isDefault() {
 			b.needless(g.pos, "%s has no effect with distribution: %s", name, d)

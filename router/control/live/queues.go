@@ -15,11 +15,16 @@ func (st *State) queueSections() (list []config.Address) {
 		return nil
 	}
 	for _, id := range st.Rules.ConfigAddresses() {
-		if a, _ := st.Rules.ConfigAddress(id); a.WorkQueue || a.SingleActive || a.IngressPhase != a.EgressPhase {
+		if a, _ := st.Rules.ConfigAddress(id); (a.IsWorkQueue() && !isDeclaration(&a)) || a.IngressPhase != a.EgressPhase {
 			list = append(list, a)
 		}
 	}
 	return list
+}
+
+func isDeclaration(a *config.Address) bool {
+	d, _ := a.Declaration()
+	return d != nil
 }
 
 // Queue implements problems.Directory. For a pattern with wildcards it errs on the safe side, and ignores that more specific

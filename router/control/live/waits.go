@@ -60,6 +60,7 @@ var waitClasses = map[links.WaitReason]waitClass{
 	"durable-job":          {backlog: true},
 	"stopped":              {backlog: true},
 	"subscription-barrier": {backlog: true},
+	"startup":              {backlog: true},
 	"memory-quota":         {backlog: true, waitsFor: forMemory},
 	"outgoing-bytes":       {waitsFor: forReceivers},
 	"unbound-message":      {waitsFor: forReceivers},
@@ -167,7 +168,7 @@ func (st *State) pendingFor(t *links.Outstanding, a *forward.Address) string {
 		waits = a.View().Waiting > 0
 	}
 	switch {
-	case waits && a != nil && !a.Takes():
+	case waits && a != nil && !a.Takes(), awaitedSubscription(a) != nil:
 		return forReceiver
 	case waits && a != nil && a.Measure().Credit > 0:
 		return forReceivers
@@ -206,7 +207,7 @@ func (st *State) hasMessagesFor(l *links.Status) bool {
 		return l.Unsent > 0
 	}
 	v := a.View()
-	return v.Waiting > 0 || v.Wanted > 0
+	return (v.Waiting > 0 || v.Wanted > 0) && !a.Lasting().Absent // an edge router keeps its link for the jobs during an absence
 }
 
 // unsettledFor says what a link waits for on which messages were sent that are not
@@ -231,6 +232,9 @@ func (st *State) whom(k *knownLink, key string, name func(*Connection) string) [
 			return []string{name(other.conn)}
 		}
 		return nil
+	}
+	if to := awaitedSubscription(st.addressOf(key)); to != nil {
+		return []string{"subscription " + problems.Short(problems.AddressText(to.Key))}
 	}
 	forDestinations := slices.Contains([]string{forCredit, forOutcome, forRouter, forReceivers, forAddress}, k.waits)
 	if a := st.addressOf(key); a != nil && forDestinations {

@@ -57,7 +57,7 @@ var samples = attributes{
 	"ciphers": "ECDHE-RSA-AES256-GCM-SHA384", "protocols": "TLSv1.3", "uidFormat": "n", "passwordFile": "mapping", "saslUsersFile": "users",
 	"saslMechanisms": "EXTERNAL PLAIN", "messageLoggingComponents": "to,subject", "proxyProtocolFrom": "127.0.0.1, ::1",
 	"issuer": "https://x.invalid", "jwksUrl": "https://x.invalid", "traceCollector": "https://x.invalid", "algorithms": "RS256 ES256",
-	"websocket": false, "websocketPath": "/a", "maxSessions": int64(7), "groups": map[string]any{"g": map[string]any{"users": "u"}},
+	"selector": "a = 1", "websocket": false, "websocketPath": "/a", "maxSessions": int64(7), "groups": map[string]any{"g": map[string]any{"users": "u"}},
 }
 
 func sampleOf(a *schema.Attribute, current any) any {
@@ -105,6 +105,9 @@ func testAttribute(t *testing.T, section string, a *schema.Attribute) {
 	}
 	if a.Name == "retrySeconds" || a.Name == "deadLetterAddress" || a.Name == "acceptWhen" {
 		base = attributes{"name": "e", "prefix": "a", "workQueue": true}
+	}
+	if section == "address" && (a.Name == "selector" || a.Name == "clientId") {
+		base = attributes{"name": "e", "pattern": "$share/billing/events"}
 	}
 	if a.Name == "clientRecovery" {
 		base = maps.Clone(base)

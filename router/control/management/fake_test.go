@@ -259,6 +259,7 @@ func (f *fake) Problems() []measure.Problem {
 		Text: "router B is lost", Advice: "Restart it on its machine, or take it off the list", Command: "sluice manage forget B",
 	}}
 }
+func (f *fake) Unsubscribe(string) error  { return nil }
 func (f *fake) Forget(router string) bool { f.forgotten = router; return true }
 func (f *fake) Links() []uint64           { return keysOf(f.links) }
 func (f *fake) Link(id uint64) (Link, bool) {

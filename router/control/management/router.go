@@ -55,6 +55,10 @@ type State interface {
 	// DetachLink detaches one with amqp:link:detach-forced.
 	DetachLink(id uint64) error
 
+	// Unsubscribe ends the named subscription whose hidden address has this key. It fails if the subscription is declared or has
+	// a worker.
+	Unsubscribe(key string) error
+
 	// Addresses are the keys of those that a link uses, in order.
 	Addresses() []string
 	Address(key string) (Address, bool)
@@ -79,7 +83,7 @@ type Reports interface {
 	Traffic() []traffic.Address
 	// Balance returns the outcomes of messages, summed over all addresses that the router has ever had.
 	Balance() links.BalanceCounts
-	// Subscriptions returns the shared subscriptions that the router knows of, and the other subscriptions of its own clients.
+	// Subscriptions returns the named subscriptions that the router knows of, and the other subscriptions of its own clients.
 	Subscriptions() []measure.Subscription
 	// Refusals returns the recent refusals, the most frequent first.
 	Refusals() []measure.Refusal

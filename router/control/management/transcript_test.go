@@ -132,6 +132,7 @@ func (*reporting) Subscriptions() []measure.Subscription {
 	return []measure.Subscription{{
 		ID: "1", Kind: "shared", Key: "M0k", Address: "t/*", Share: "pool", Filter: "a = 1", NoLocal: true, Container: "app",
 		Connection: 5, Receivers: 1, Waiting: 2, Matched: 3, Unmatched: 4, Lost: 6,
+		Lifetime: measure.Durable, Absent: true, Holds: true, AbsentFor: 7 * time.Second, EndsIn: 8 * time.Second,
 	}, {ID: "2", SummaryWithheld: true}}
 }
 

@@ -1,12 +1,26 @@
 package measure
 
-import "sluice/router/address/subscription"
+import (
+	"time"
 
-// A Subscription is a shared subscription, or one local receiver that has a
+	"sluice/router/address/subscription"
+)
+
+// A Lifetime says for how long a named subscription outlives its workers, and whether publishers wait for it meanwhile.
+type Lifetime string
+
+// The lifetimes.
+const (
+	Shared   Lifetime = "shared"   // for keepSubscriptionSeconds; publishers do not wait
+	Durable  Lifetime = "durable"  // for keepSubscriptionSeconds; publishers wait
+	Declared Lifetime = "declared" // for as long as a configuration declares it
+)
+
+// A Subscription is a named (shared or durable) subscription, or one local receiver that has a
 // filter or receives from a topic or wildcard.
 type Subscription struct {
 	ID        string // constant for the lifetime of the subscription
-	Kind      string // address, wildcard or shared
+	Kind      string // address, wildcard, or shared for every named subscription
 	Key       string // of its address
 	Address   string // or pattern
 	Temporary bool   // the address is a reply address
@@ -22,6 +36,13 @@ type Subscription struct {
 	Receivers, Waiting int
 	Matched, Unmatched uint64
 	Lost               uint64
+
+	// These fields are set only for a named subscription.
+	Lifetime  Lifetime
+	Absent    bool // it has no worker that this router can reach
+	Holds     bool // it is absent, and publishers at this router wait for it
+	AbsentFor time.Duration
+	EndsIn    time.Duration // 0 unless it is absent and not declared
 }
 
 // SubscriptionSource returns the source that a client would write, if key is that
@@ -31,10 +52,7 @@ func SubscriptionSource(key string) (source string, ok bool) {
 	if !ok {
 		return "", false
 	}
-	if spec.Share != "" {
-		source = "$share/" + spec.Share + "/"
-	}
-	return source + spec.Source(), true
+	return spec.Public(), true
 }
 
 // Subscribes reports whether the receivers at the address with this key subscribe to topic. If topic is a pattern, only a

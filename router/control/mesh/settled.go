@@ -10,3 +10,7 @@ func (e *Engine) Unknown() (n int) {
 	}
 	return n
 }
+
+// Calculating reports whether the last Routes do not reflect all known link states yet. Until they do, Unknown may miss
+// routers.
+func (e *Engine) Calculating() bool { return e.pathsDirty || e.routesDirty || e.building != nil }

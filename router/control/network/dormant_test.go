@@ -119,7 +119,7 @@ func TestDormant_IdleAddressesKeepToTheirShare(t *testing.T) {
 			}
 		}
 	}
-	n.report(time.Time{})
+	n.report(time.Time{}, true)
 	if a, _ := n.cfg.Table.Peek(mobile("0")); a != linked || n.Status().Addresses != addresses {
 		t.Errorf("the address with a link is %p, was %p; %d addresses", a, linked, n.Status().Addresses)
 	}

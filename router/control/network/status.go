@@ -12,7 +12,8 @@ import (
 // Status is what management shows of the network. It does not change.
 type Status struct {
 	Self      string
-	Joined    bool // a neighbour has been there, and what the mesh knows was known
+	Joined    bool // a neighbour has been there, and what the mesh knows was in force in the table
+	Learning  bool // a connected router is no neighbour yet, or the addresses of some router are not in force yet
 	Radius    int
 	Neighbors []NeighborStatus
 	Routers   []mesh.Route
@@ -34,18 +35,29 @@ type NeighborStatus struct {
 // Status returns the state of the network of about now.
 func (n *Network) Status() *Status { return n.status.Load() }
 
+// Watch has the status made anew after each round of Run, and f called then, until stop is called. There is one watcher at
+// a time, and f must not block.
+func (n *Network) Watch(f func()) (stop func()) {
+	n.watcher.Store(&f)
+	n.poke()
+	return func() { n.watcher.Store(nil) }
+}
+
 // reportInterval is how old the numbers of messages may be, in a network in which something happens.
 const reportInterval = 250 * time.Millisecond
 
-// report makes the status anew, if there is more to tell than some messages.
-func (n *Network) report(now time.Time) {
+// report makes the status anew, if there is more to tell than some messages. The argument applied says that the table
+// has all addresses that the engine knows.
+func (n *Network) report(now time.Time, applied bool) {
+	watcher := n.watcher.Load()
 	last, lost, leftOut := n.status.Load(), n.engine.Lost(), slices.Concat(n.engine.Omitted(), n.summaries.omitted(), n.memory.omitted(now))
 	unchanged := n.reported.routes == n.routes && slices.Equal(last.Lost, lost) && slices.Equal(last.Omitted, leftOut)
-	if last.Joined && unchanged && now.Sub(n.reported.at) < reportInterval {
+	if watcher == nil && last.Joined && unchanged && now.Sub(n.reported.at) < reportInterval {
 		return
 	}
 	n.reported.routes, n.reported.at = n.routes, now
 	s := &Status{Self: n.cfg.Engine.ID, Joined: last.Joined, Addresses: len(n.reach) + n.dormant.count, Lost: lost, Omitted: leftOut}
+	inUse := 0 // trunks that lead to neighbours
 	if r := n.routes; r != nil {
 		s.Radius, s.Routers = r.Radius, r.Routers
 		s.Addresses -= len(r.Routers)
@@ -54,6 +66,7 @@ func (n *Network) report(now time.Time) {
 			st := NeighborStatus{ID: nb.ID, Cost: nb.Cost}
 			for _, id := range nb.Links {
 				if p := n.trunks[id]; p != nil {
+					inUse++
 					st.Sent += p.sent
 					st.Received += p.received
 					st.Lost += p.lost
@@ -65,7 +78,12 @@ func (n *Network) report(now time.Time) {
 			}
 			s.Neighbors = append(s.Neighbors, st)
 		}
-		s.Joined = s.Joined || len(s.Neighbors) > 0 && n.engine.Unknown() == 0
 	}
+	inForce := len(s.Neighbors) > 0 && applied && !n.engine.Calculating() && n.engine.Unknown() == 0
+	s.Joined = s.Joined || inForce
+	s.Learning = len(n.trunks) > 0 && (!inForce || inUse < len(n.trunks))
 	n.status.Store(s)
+	if watcher != nil {
+		(*watcher)()
+	}
 }

@@ -1,12 +1,19 @@
 package web
 
-import "sluice/router/control/measure"
+import (
+	"time"
+
+	"sluice/router/control/measure"
+)
 
 var (
 	descProblems = gauge("problems", "Current problems, by kind.", "kind")
 	descProblem  = gauge("problem", "1 per current problem, with the affected entity (name) and the cause (peer).", "kind", "name", "peer")
 	descExpiring = gauge("expiring_end_seconds",
 		"Earliest expiry that is a problem, as Unix time, by part of an sslProfile: own, chain, ca or crl.", "profile", "part")
+	descAbsent = gauge("subscription_absent_seconds",
+		"How long a durable or declared subscription has had no worker, while its messages wait at this router.", "name")
+	descEndsIn = gauge("subscription_ends_in_seconds", "Time until such a subscription ends, unless it is declared.", "name")
 )
 
 // problems reports what is wrong: how much of each kind, and each one by itself.
@@ -51,6 +58,23 @@ func (c *collection) expiring(list []measure.Problem) {
 	}
 	for labels, end := range earliest {
 		c.gauge(descExpiring, float64(end), labels[:]...)
+	}
+}
+
+// absences reports the times of the absent subscriptions that are problems. Of several with the same name, it reports the one
+// that has been absent for longest, which comes first in the list.
+func (c *collection) absences(list []measure.Problem, now time.Time) {
+	reported := make(map[string]bool)
+	for _, p := range list {
+		name := label(p.Name)
+		if p.Kind != measure.AbsentSubscription || p.Others > 0 || reported[name] {
+			continue
+		}
+		reported[name] = true
+		c.gauge(descAbsent, now.Sub(p.Since).Round(time.Second).Seconds(), name)
+		if !p.Ends.IsZero() {
+			c.gauge(descEndsIn, max(p.Ends.Sub(now), 0).Round(time.Second).Seconds(), name)
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -104,6 +105,20 @@ func TestSeriesOfProblems(t *testing.T) {
 		`problem{kind="refused-login",name="",peer="10.0.0.1"} 1; problem{kind="stuck-receiver",name="q",peer="app"} 1`)
 	want(t, scrape(t, m, `problems{kind="stuck-receiver"}`), `problems{kind="stuck-receiver"} 6`)
 	want(t, scrape(t, m, "expiring"), `expiring_end_seconds{part="ca",profile="tls"} 10`)
+}
+
+func TestSeriesOfAbsentSubscriptions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		absent := func(name string, seconds time.Duration, ends time.Time) measure.Problem {
+			return measure.Problem{Kind: measure.AbsentSubscription, Name: name, Since: time.Now().Add(-seconds * time.Second), Ends: ends}
+		}
+		s := measure.Snapshot{Problems: []measure.Problem{
+			absent("declared", 90, time.Time{}), absent("twin", 70, time.Now().Add(230*time.Second)), absent("twin", 20, time.Now()),
+		}}
+		m := NewMetrics(10, func() measure.Snapshot { return s })
+		want(t, scrape(t, m, "subscription_absent"), `subscription_absent_seconds{name="declared"} 90; subscription_absent_seconds{name="twin"} 70`)
+		want(t, scrape(t, m, "subscription_ends"), `subscription_ends_in_seconds{name="twin"} 230`)
+	})
 }
 
 func TestSeriesOfAnUnconnectedRouter(t *testing.T) {

@@ -70,7 +70,7 @@ func (a *Account) Take(c Claim) (release func(), refusal *amqp.Error) {
 	}
 	need := a.counted(c.Cost, it.links == 0)
 	if c.Subscribed {
-		need[Subscriptions], need[SubscriptionBytes] = 0, 0
+		need[Subscriptions], need[SubscriptionBytes], need[NamedBytes] = 0, 0, 0
 	}
 	a.enter()
 	var buffer [5]holding

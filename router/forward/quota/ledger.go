@@ -24,7 +24,9 @@ type Ledger struct {
 	pool          *buffers.Pool
 	subscriptions func() (count, bytes int64)
 	routing       Routing
-	noneAwake     atomic.Bool // makes Remote.MaxAwake zero, for tests
+	noneAwake     atomic.Bool     // makes Remote.MaxAwake zero, for tests
+	namedBytes    atomic.Int64    // the usage of the total NamedBytes
+	namedHolder   *buffers.Holder // charges it to the pool
 
 	mu       lock.Mutex[Ledger] // guards the fields below, and those of all accounts
 	limits   Usage              // set by SetLimit; the pool determines the limit of Memory, and by default those of subscriptions
@@ -51,10 +53,28 @@ func NewLedger(pool *buffers.Pool, subscriptions func() (count, bytes int64)) *L
 	}
 	l.routing.ledger, l.routing.holder = l, pool.NewHolder(buffers.Unlimited, nil)
 	l.routing.holder.Close() // it is no peer that needs a share
+	l.namedHolder = pool.NewHolder(buffers.Unlimited, nil)
+	l.namedHolder.Close()
 	return l
 }
 
-// SetLimit sets the limit of a total other than Memory.
+// ChargeNamed adds the memory of a named subscription to the total NamedBytes and to the pool, or takes it off if bytes is
+// negative. It refuses nothing, and takes no lock of the ledger.
+func (l *Ledger) ChargeNamed(bytes int64) {
+	l.namedBytes.Add(bytes)
+	l.namedHolder.Reserve(bytes)
+}
+
+// NamedFull reports whether the total NamedBytes is used up.
+func (l *Ledger) NamedFull() bool {
+	limit := l.namedLimit()
+	return limit > 0 && l.namedBytes.Load() >= limit
+}
+
+// namedLimit leaves half of the pool to connections and messages.
+func (l *Ledger) namedLimit() int64 { return l.pool.Limit() / 2 }
+
+// SetLimit sets the limit of a total other than Memory and NamedBytes.
 func (l *Ledger) SetLimit(t Total, limit int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -98,6 +118,7 @@ type levels struct{ limit, free Usage }
 func (l *Ledger) lock() (v levels) {
 	var used Usage
 	used[Subscriptions], used[SubscriptionBytes] = l.subscriptions() // which has a lock of its own
+	used[NamedBytes] = l.namedBytes.Load()
 	l.mu.Lock()
 	used[Addresses] = max(l.claimed[Addresses], l.reported[Addresses])
 	used[AddressBytes] = max(l.claimed[AddressBytes], l.reported[AddressBytes])
@@ -105,6 +126,7 @@ func (l *Ledger) lock() (v levels) {
 	count, bytes := l.subscriptionLimits()
 	v.limit = l.limits
 	v.limit[Subscriptions], v.limit[SubscriptionBytes] = cmp.Or(v.limit[Subscriptions], count), cmp.Or(v.limit[SubscriptionBytes], bytes)
+	v.limit[NamedBytes] = l.namedLimit()
 	v.free = v.limit
 	v.free.add(&used, -1)
 	v.limit[Memory], v.free[Memory] = l.memory()

@@ -41,6 +41,7 @@ const (
 	Subscriptions                  // in the mesh
 	SubscriptionBytes              // of their patterns and compiled filters
 	Memory                         // for the links of edge routers, and the addresses of interior ones
+	NamedBytes                     // the memory of shared and durable subscriptions, which outlive their links
 	totals
 )
 

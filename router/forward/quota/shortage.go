@@ -17,6 +17,7 @@ var wording = [totals]struct {
 	Subscriptions:     {"wildcard, shared and JMS subscriptions in the mesh", "use fewer, broader patterns", false},
 	SubscriptionBytes: {"of subscription patterns and filters in the mesh", "use fewer subscriptions, or shorter patterns and filters", true},
 	Memory:            {"of memory for other routers' links and addresses", "close unused links, or raise the interior router's memoryLimit", true},
+	NamedBytes:        {"of memory for shared and durable subscriptions, including absent ones", "reuse the names of subscriptions, end those that are no longer needed, or raise memoryLimit", true},
 }
 
 // Amount formats n in the unit of the total.

@@ -12,6 +12,9 @@ import (
 // because an edge router that lies is still limited by its own tier.
 type Report struct{ Connection, User Usage }
 
+// reportedTotals is the number of totals in an encoded Report. Routers of 0.8 send no more.
+const reportedTotals = Memory + 1
+
 // Report returns the Report for the lightest client of an item. Links that no client has caused, such as auto-links, count
 // as light.
 func (l *Ledger) Report(of Item) (r Report) {
@@ -25,8 +28,8 @@ func (l *Ledger) Report(of Item) (r Report) {
 
 // Properties encodes the link properties with r.
 func (r *Report) Properties() []byte {
-	values := make([]any, 0, 2*totals)
-	for t := range totals {
+	values := make([]any, 0, 2*reportedTotals)
+	for t := range reportedTotals {
 		values = append(values, r.Connection[t], r.User[t])
 	}
 	b, _ := encoding.AppendAny(nil, encoding.Map{{Key: wire.PropHeld, Value: values}}) // which knows these types
@@ -47,11 +50,11 @@ func ParseReport(properties []byte) *Report {
 
 func parseValues(d *encoding.Decoder) *Report {
 	n, list, err := d.List()
-	if err != nil || n < 2*int(totals) {
+	if err != nil || n < 2*int(reportedTotals) {
 		return nil
 	}
 	r := new(Report)
-	for t := range totals {
+	for t := range reportedTotals {
 		for _, u := range []*Usage{&r.Connection, &r.User} {
 			if u[t], err = list.Long(); err != nil || u[t] < 0 || u[t] > maxReported {
 				return nil

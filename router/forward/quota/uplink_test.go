@@ -8,7 +8,7 @@ import (
 )
 
 func TestParseValues_RefusesWhatIsOutOfRange(t *testing.T) {
-	ones := slices.Repeat([]any{int64(1)}, 2*int(totals)-1)
+	ones := slices.Repeat([]any{int64(1)}, 2*int(reportedTotals)-1)
 	for _, test := range []struct {
 		value any
 		ok    bool
@@ -24,7 +24,7 @@ func TestParseValues_RefusesWhatIsOutOfRange(t *testing.T) {
 		b, err := encoding.AppendAny(nil, test.value)
 		d := encoding.NewDecoder(b)
 		r := parseValues(&d)
-		if err != nil || (r != nil) != test.ok || test.ok && (r.User[totals-1] != maxReported || r.Connection[totals-1] != 1) {
+		if err != nil || (r != nil) != test.ok || test.ok && (r.User[reportedTotals-1] != maxReported || r.Connection[reportedTotals-1] != 1) {
 			t.Errorf("%v: got %v, %v", test.value, r, err)
 		}
 	}

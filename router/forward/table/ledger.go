@@ -13,7 +13,7 @@ func accountedName(text string) string {
 	const scheme = "amqp:/"
 	name := address.Trim(text)
 	if spec, hidden := subscription.Parse(name); hidden {
-		return spec.Source()
+		return spec.Public()
 	}
 	switch {
 	case name == address.Management, strings.HasPrefix(name, "_$"):

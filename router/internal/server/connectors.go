@@ -126,6 +126,7 @@ func (s *Server) newConnector(tx *store.Tx, step store.Step[config.Connector]) (
 		return reason
 	}
 	if cfg.Role.BetweenRouters() {
+		c.Changed = s.ConnectorChanged
 		c.Brief = func(err error) bool { return isBehind(err) && !c.behind.Load() }
 		restarts := expectRestarts()
 		c.Expected = func(err error) bool {
@@ -143,6 +144,17 @@ func (s *Server) newConnector(tx *store.Tx, step store.Step[config.Connector]) (
 		})
 	})
 	return c, nil
+}
+
+// PromisingConnectors returns the connectors to other routers that are connected, or have not finished their first attempt.
+func (s *Server) PromisingConnectors() (list []*listen.Connector) {
+	for _, e := range s.Store.Connectors.All() {
+		c := e.Live.(*connector)
+		if status := c.Status(); c.cfg.Role.BetweenRouters() && status.State != "UNNEEDED" && status.Text == "" {
+			list = append(list, &c.Connector)
+		}
+	}
+	return list
 }
 
 // restartGrace is how long another router may take to listen, and its name to resolve. Kubernetes caches names for 30 s.

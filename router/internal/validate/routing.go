@@ -55,6 +55,9 @@ func checkAutoLink(_ *store.Tx, l *config.AutoLink) error {
 	if l.Filters != "" && l.FilterMap() == nil {
 		return fmt.Errorf("the Filters must be a JSON object, but are %q", l.Filters)
 	}
+	if l.Subscription() != "" && (l.In || l.ExternalAddress == "") {
+		return fmt.Errorf("the Address %q is a subscription, so In must be false, and ExternalAddress must be set", l.Address)
+	}
 	return checkSet("Address", l.Address)
 }
 

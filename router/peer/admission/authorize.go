@@ -44,6 +44,8 @@ func (c *Connection) Authorize(peerSends bool, text string) *amqp.Error {
 	}
 	if peerSends {
 		action = access.ServeReceivers
+	} else if s, hidden := subscription.Parse(text); hidden { // the rights apply to the topics of a subscription
+		action, text = access.ServeSubscription, s.Source()
 	}
 	return p.Decide(action, text).Err
 }
@@ -98,7 +100,7 @@ func withResolvedNode(p access.Principal, a *frames.Attach) *frames.Attach {
 // decideSubscription decides whether p may receive from every address that a valid subscription can match.
 func decideSubscription(p access.Principal, s *subscription.Spec) access.Verdict {
 	action := access.Subscribe
-	if s.Share != "" {
+	if s.Share != "" && !s.OwnedBy(p.User) {
 		action = access.SubscribeShared
 	}
 	return p.Decide(action, Tenant(p.Tenant).visible(s))
@@ -179,6 +181,9 @@ func (c *Connection) reauthorize(l transport.Link) *amqp.Error {
 			return c.Authorize(true, l.Info().Address)
 		}
 	case *links.Sender:
+		if s, hidden := subscription.ParseKey(l.Info().Key); hidden && autoLink {
+			return c.Authorize(false, s.Name())
+		}
 		if autoLink {
 			return c.Authorize(false, l.Info().Address)
 		}

@@ -50,6 +50,22 @@ func (c *confirmer) Confirm(to string, anonymous bool, done func()) bool {
 	return true
 }
 
+// isTopic is the links.TopicTest of a client or a broker.
+func (c *confirmer) isTopic(to string, phase byte, anonymous, jms bool) bool {
+	if anonymous {
+		to, _ = c.tenant.long(to)
+	}
+	name := address.Parse(to, c.router.Identity).WithPhase(phase)
+	if name.Class != address.Mobile {
+		return false
+	}
+	if rule := c.router.Treatment(name); rule.Topic || (jms && rule.AllowsImplicitTopic()) {
+		return true
+	}
+	a := c.router.Table.Find(name)
+	return a != nil && a.Publishes()
+}
+
 // confirms reports whether the peer is a client of a router in a mesh.
 func (c *Client) confirms() bool {
 	return c.router.Confirm != nil && !c.peer.Router && !c.peer.Private && !c.peer.Broker

@@ -49,6 +49,12 @@ func (rt *Router) makeQueue(name address.Address, user leftover.Account) (*forwa
 
 // heirQueue implements forward.Anonymous.HeirQueue. The queues that it creates are bounded by memory, and charged to no user.
 func (rt *Router) heirQueue(to []byte, phase byte) *forward.Address {
+	if isHidden(to) {
+		if a, _ := rt.lookup(to, phase); a != nil && a.Lasting().Exists {
+			return a
+		}
+		return nil
+	}
 	a, refusal := rt.open(to, phase)
 	if a != nil || refusal != nil {
 		return a

@@ -54,6 +54,7 @@ func (c *Client) claim(r *Request, a *forward.Address) (claim quota.Claim, count
 	if bytes, exists := rt.Table.Topics.Subscription(a); !sends && bytes > 0 {
 		cost[quota.Subscriptions], cost[quota.SubscriptionBytes], claim.Subscribed = 1, bytes, exists
 		cost[quota.Memory] += bytes
+		cost[quota.NamedBytes] = a.NamedBytes()
 	}
 	if mobile && !sends && len(a.Key) <= quota.MaxKey {
 		cost[quota.Addresses], cost[quota.MeshAddresses], cost[quota.AddressBytes] = 1, 1, int64(len(a.Key)+announcedKeyBytes)

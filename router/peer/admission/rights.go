@@ -44,6 +44,9 @@ func (r *Request) Guard(f links.Forwarder) links.Forwarder { return &guard{f, r.
 func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 	restricted, named := g.of.Principal().Restricted(), g.NeedsTo()
 	if named && restricted {
+		if slices.ContainsFunc(batch, isJobsOfSeveralTopics) {
+			batch = links.Singly(batch)
+		}
 		batch = slices.DeleteFunc(batch, func(d *links.Delivery) bool { return g.astray(r, d) })
 	}
 	if restricted && g.of.checkUserID(nil, false) != nil {
@@ -142,6 +145,10 @@ func (g *guard) Posting(state messaging.DeliveryState, to []byte) links.Posting 
 // astray refuses a message whose target its sender may not use, and gives all others the name that
 // their target has for everybody.
 func (g *guard) astray(r *links.Receiver, d *links.Delivery) bool {
+	if spec, is := g.of.jobTarget(d); is {
+		d.Rename(spec.Name())
+		return g.of.refusesJob(r, d, &spec)
+	}
 	renamed, refusal := g.of.decideTo(d.To())
 	if renamed != "" {
 		d.Rename(renamed) // first, because it gives effect to a phase annotation
@@ -298,7 +305,11 @@ func (c *Connection) explainDenial(refusal *amqp.Error) string {
 // Review applies new rights to the links that there are: those end that the peer could not attach any
 // more. It is called under the lock of the connection.
 func (c *Connection) Review(conn *transport.Conn, r *access.Rights) {
+	before := c.Principal()
 	c.SetRights(r)
+	if c.onRights != nil {
+		c.onRights(before)
+	}
 	if r == nil {
 		return
 	}
@@ -348,6 +359,11 @@ func (c *Connection) reviewLink(l transport.Link, a *frames.Attach, others int) 
 			if v := decideSubscription(p, &s); v.Err != nil {
 				return v
 			}
+		}
+	}
+	if in, ok := l.(*links.Receiver); ok {
+		if s, ok := subscription.ParseKey(in.Info().Key); ok {
+			return access.Verdict{Err: c.refusesFeed(&s)}
 		}
 	}
 	return decideLink(p, a, nil, func() int { return others })

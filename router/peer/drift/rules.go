@@ -38,7 +38,7 @@ type Rule struct {
 	Options string `json:"o,omitempty"`
 	// StreamAll stands for wholeBytes: 0. It is not among the Options, because sluice 0.8 leaves that value out as its default.
 	StreamAll bool `json:"s,omitempty"`
-	// GathersByDefault is set in the Default rule of a router that tells wholeBytes: 0 from the default.
+	// GathersByDefault is set in the Default rule of a router that tells wholeBytes: 0 from the default, which sluice 0.8 does not.
 	GathersByDefault bool `json:"g,omitempty"`
 }
 
@@ -47,6 +47,7 @@ type Rule struct {
 var optionNames = []string{
 	"priority", "enableFallback", "redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds", "stallTimeoutSeconds",
 	"withoutReceiver", "workQueue", "singleActive", "retrySeconds", "deadLetterAddress", "acceptWhen", "wholeBytes",
+	"keepSubscriptionSeconds", "selector", "clientId",
 }
 
 // Options returns Rule.Options, given the value of each attribute that differs from its default.
@@ -71,6 +72,17 @@ func (r Rule) attributes() map[string]string {
 		values["wholeBytes"] = "0"
 	}
 	return values
+}
+
+// asIn08 returns the rule without the settings that sluice 0.8 does not send.
+func (r Rule) asIn08() Rule {
+	r.StreamAll = false
+	values := r.attributes()
+	for _, name := range []string{"keepSubscriptionSeconds", "selector", "clientId"} {
+		delete(values, name)
+	}
+	r.Options = Options(func(name string) string { return values[name] })
+	return r
 }
 
 func (r Rule) withoutOptions() Rule {
@@ -203,7 +215,9 @@ func compare(ctx context.Context, local *ruleSet, neighbour snapshot, r relation
 				continue
 			}
 			rule := local.rules[here]
-			rule.StreamAll = rule.StreamAll && remote.rules[Default].GathersByDefault
+			if !remote.rules[Default].GathersByDefault {
+				rule = rule.asIn08()
+			}
 			if found := compareRules(pattern, rule, remote.rules[there], r.sharesOptions(pattern, here, there)); found != nil {
 				list = append(list, found...)
 				reported[pair] = true

@@ -19,6 +19,7 @@ func TestCompare(t *testing.T) {
 	type rules = map[string]Rule
 	b, m, w := Rule{Distribution: "balanced"}, Rule{Distribution: "multicast"}, Rule{Distribution: "balanced", Egress: 1}
 	gathers, streams := Rule{Distribution: "balanced", GathersByDefault: true}, Rule{Distribution: "balanced", StreamAll: true}
+	keeps := Rule{Distribution: "balanced", Options: "keepSubscriptionSeconds=9"}
 	for _, c := range []struct {
 		local, remote rules
 		want          string
@@ -37,6 +38,8 @@ func TestCompare(t *testing.T) {
 		{rules{Default: gathers, "a": streams, "b": b}, rules{Default: gathers, "a": streams}, "[]"},
 		{rules{Default: gathers, "a": streams, "b": b}, rules{Default: b, "a": b, "b": b}, "[]"}, // sluice 0.8
 		{rules{Default: gathers, "a": streams}, rules{Default: b, "a": {Distribution: "balanced", Options: "wholeBytes=1Mi"}}, "[{a wholeBytes  1Mi}]"},
+		{rules{Default: gathers, "a": keeps}, rules{Default: gathers, "a": b}, "[{a keepSubscriptionSeconds 9 }]"},
+		{rules{Default: gathers, "a": keeps}, rules{Default: b, "a": b}, "[]"}, // sluice 0.8
 		{rules{Default: b}, nil, "[]"},
 		{rules{Default: b}, rules{Default: {Distribution: strings.Repeat("x", maxName+1)}}, "[]"},
 	} {

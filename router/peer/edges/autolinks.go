@@ -29,14 +29,16 @@ func (e *Edge) beginAutoLinks(r *admission.Request) {
 	}
 }
 
-// learnAutoLinks answers the attach of the link on which the edge router reports the addresses of its own auto-links.
+// learnAutoLinks answers the attach of the link on which the edge router reports the addresses of its own auto-links, and
+// the status of its subscriptions.
 func (e *Edge) learnAutoLinks(r *admission.Request) transport.Link {
 	e.beginAutoLinks(r)
+	e.beginSubscriptions(r)
 	mayReceive := r.MayReceive()
 	return links.NewControlReceiver(r.Attach, links.ControlReceiverOptions{
 		Credit: confirmCredit, MaxMessageSize: autoLinkMessage,
 		Deliver: func(m links.ControlMessage) {
-			if key, has, err := qd.DecodeTracked(m.Bytes); err == nil {
+			if key, has, err := qd.DecodeTracked(m.Bytes); err == nil && !e.learnSubscription(key) {
 				e.autoLinks.theirs.Learn(key, has, mayReceive)
 			}
 			m.Done(messaging.Accepted)

@@ -24,6 +24,8 @@ const (
 // Edges are the edge routers that are connected to this router.
 type Edges struct {
 	*admission.Router
+	// Started is when this router has started.
+	Started time.Time
 
 	mu    lock.Mutex[Edges] // guards the fields below
 	conns map[*Edge]struct{}

@@ -13,7 +13,7 @@ import (
 const autoLinkQueue = 16 << 20
 
 // tellAutoLinks starts reporting to the interior router which addresses have an out auto-link here (routes/autolinked.go).
-// That needs no permission for link routes.
+// That needs no permission for link routes. The same link reports on named subscriptions.
 func (u *Uplink) tellAutoLinks(core *transport.Session) error {
 	if !u.peer.Sluice {
 		u.Routes.SetSilentUplink()
@@ -26,5 +26,6 @@ func (u *Uplink) tellAutoLinks(core *transport.Session) error {
 		return err
 	}
 	u.unwatch = u.Routes.WatchAutoLinks("", func(key string, has bool) { _ = s.Send(qd.AppendTracked(nil, key, has), true, nil) })
+	u.reportSubscriptions(s)
 	return nil
 }

@@ -51,6 +51,22 @@ func (s *Shared) confirmBeyond(to string, _ *links.Side, done func()) (waits boo
 	return true
 }
 
+// AfterTracking calls f once the interior router has said which addresses of the current senders have receivers, and the
+// control has acted upon that. Until then, the messages of those senders would stay at this router.
+func (s *Shared) AfterTracking(f func()) {
+	const nowhere = "_local/tracking" // no other router has to be asked about it, so the answer takes one round trip
+	catchUp := func() {
+		if u := s.current.Load(); u != nil {
+			u.Conn.PostFunc(nil, func() { s.CatchUp(f) }) // behind the tracking messages that have come with the answer
+		} else {
+			f()
+		}
+	}
+	if !s.confirmBeyond(nowhere, nil, catchUp) {
+		f()
+	}
+}
+
 // requestConfirm asks the interior router for confirmation, and calls done when it answers. If the interior router cannot
 // be asked, done is called at once; the subscriptions at least reach it ahead of the messages. If the link has no room for
 // the request, its outcome never comes, and the messages wait until fenceTime ends (links/topic_fence.go).

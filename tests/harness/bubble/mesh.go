@@ -72,14 +72,17 @@ func (m *Mesh) Join(listens, connects string, cost int) *Cable {
 }
 
 // Join connects an edge router to an interior one.
-func (r *Router) Join(to *Router) *Cable {
-	return r.connect(config.Connector{Host: to.ID, Role: config.RoleEdge, Cost: 1})
+func (r *Router) Join(to *Router) *Cable { return r.JoinAt(to, "") }
+
+// JoinAt is Join for a listener that Options.Configure has added. An empty port stands for the usual listener.
+func (r *Router) JoinAt(to *Router, port string) *Cable {
+	return r.connect(config.Connector{Host: to.ID, Port: port, Role: config.RoleEdge, Cost: 1})
 }
 
 func (r *Router) connect(c config.Connector) *Cable {
 	r.T.Helper()
 	c.Limits, c.Name = r.o.Limits, cmp.Or(c.Name, fmt.Sprint("cable", len(r.mesh.cables)))
-	c.Port = fmt.Sprintf("%s#%s", c.Role, c.Name)
+	c.Port = fmt.Sprintf("%s#%s", cmp.Or(c.Port, string(c.Role)), c.Name)
 	if r.mesh.sites != nil && c.Role.BetweenRouters() {
 		c = over(c, r.mesh.sites.connector)
 	}
@@ -96,7 +99,7 @@ func (r *Router) connect(c config.Connector) *Cable {
 func (r *Router) Accept(c config.Connector) *amqptest.Peer {
 	r.T.Helper()
 	accepted := r.Await("peer:" + string(c.Role))
-	c.Host = "peer"
+	c.Host, c.Port = "peer", ""
 	r.connect(c)
 	return accepted()
 }

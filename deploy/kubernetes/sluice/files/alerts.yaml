@@ -230,6 +230,28 @@ groups:
             They continue as soon as a receiver attaches. Check the spelling of the address.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceNoReceiver'
 
+      - alert: SluiceSubscriptionAbsent
+        expr: sluice_subscription_ends_in_seconds and sluice_subscription_absent_seconds > 60
+        labels:
+          severity: warning
+        annotations:
+          summary: 'subscription "{{ $labels.name }}" has had no worker for over a minute, and holds publishers at {{ $labels.instance }}'
+          description: >-
+            Start a worker. Otherwise the subscription ends in {{ $value | humanizeDuration }}, and waiting messages are then rejected.
+            To end it now, run sluice manage unsubscribe with its name.
+          runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSubscriptionAbsent'
+
+      - alert: SluiceDeclaredSubscriptionAbsent
+        expr: sluice_subscription_absent_seconds > 60 unless sluice_subscription_ends_in_seconds
+        labels:
+          severity: warning
+        annotations:
+          summary: 'subscription "{{ $labels.name }}" has had no worker for {{ $value | humanizeDuration }}, and its messages wait at {{ $labels.instance }}'
+          description: >-
+            Start a worker. The subscription is declared, so it does not end by itself. If it is not needed, remove its address
+            section from every router, and then run sluice manage unsubscribe with its name.
+          runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceDeclaredSubscriptionAbsent'
+
   - name: sluice resources
     rules:
       - alert: SluiceMemoryNearLimit

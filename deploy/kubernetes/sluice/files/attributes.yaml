@@ -254,6 +254,9 @@ address:
   deadLetterAddress: []
   acceptWhen: ["done", "queued"]
   wholeBytes: []
+  keepSubscriptionSeconds: []
+  selector: []
+  clientId: []
 linkRoute:
   prefix: []
   pattern: []

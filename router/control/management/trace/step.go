@@ -24,6 +24,7 @@ const (
 	ViaBroker    Via = "broker"    // the link that brings it back from a waypoint
 	ViaEdge      Via = "edge"      // an edge router's link for the address
 	ViaEdgeRelay Via = "edgeRelay" // an edge router's anonymous link
+	ViaJob       Via = "job"       // an edge router's job for a named subscription
 	ViaInterior  Via = "interior"  // from an interior router, to another one or to an edge router
 	ViaLinkRoute Via = "linkRoute" // a routed link from another router
 	// ViaLookup is not a message. It asks how an edge router's interior router would answer if a sender attached at the edge
@@ -43,6 +44,9 @@ type Arrival struct {
 	Ingress string   `json:"ingress,omitempty"` // the interior router at which it has entered the mesh
 	For     string   `json:"for,omitempty"`     // the router to which it is sent by name
 	Visited []uint32 `json:"visited,omitempty"` // hashes of the addresses that it has passed, with their routers
+
+	// JobsMade says that the edge router from which it comes has made the jobs of the named subscriptions.
+	JobsMade bool `json:"jobsMade,omitempty"`
 
 	Uplink *Uplink `json:"uplink,omitempty"` // the result of ViaLookup
 	// Then is the edge router's own arrival, for ViaLookup.

@@ -152,7 +152,7 @@ func (t *pathFinder) withUplink(state preview.Address, a *forward.Address, p pas
 // noReceiverHint returns a clause that explains why an address has no receiver, or "" if this router knows no reason.
 func (t *pathFinder) noReceiverHint(a *forward.Address, p passage) string {
 	for _, l := range t.AutoLinkList() {
-		if !l.In && l.Oper != "active" && l.Serves(t.Shared.Identity).Key() == a.Key {
+		if l.Oper != "active" && l.TakesFrom(a.Key, t.Shared.Identity) {
 			return fmt.Sprintf("; the auto-link to %s is %s", cmp.Or(l.ContainerID, l.Connection), l.Oper)
 		}
 	}
@@ -273,7 +273,7 @@ func (t *pathFinder) waypoint(s *trace.Step, a *forward.Address, p passage) {
 	}
 	all := t.AutoLinkList()
 	i := slices.IndexFunc(all, func(l management.AutoLink) bool {
-		return !l.In && l.Serves(t.Shared.Identity).Key() == a.Key && cmp.Or(l.ContainerID, s.Name) == s.Name
+		return l.TakesFrom(a.Key, t.Shared.Identity) && cmp.Or(l.ContainerID, s.Name) == s.Name
 	})
 	if i < 0 {
 		return
@@ -308,7 +308,10 @@ func (t *pathFinder) hopStep(d preview.Destination, a *forward.Address, p passag
 		return &trace.Step{Kind: trace.Router, Name: "of the next uplink", Status: trace.Waits, Reason: "the edge router is changing its uplink"}
 	case t.Shared.Identity.Edge:
 		next.Via = trace.ViaEdge
-		if d.Hop != nil {
+		next.JobsMade = p.JobsMade
+		if a.Lasting().Exists {
+			next.Via = trace.ViaJob
+		} else if d.Hop != nil {
 			next.Via = trace.ViaEdgeRelay
 		}
 		s = t.routerStep(interior, false, conn.RTT(), next)

@@ -103,6 +103,8 @@ func (t *pathFinder) arrive(s *trace.Step, p passage) {
 		}
 	case trace.ViaEdge, trace.ViaEdgeRelay:
 		t.fromEdge(s, p)
+	case trace.ViaJob:
+		t.jobFromEdge(s, p)
 	default:
 		t.fromInterior(s, p)
 	}
@@ -112,6 +114,7 @@ func (t *pathFinder) arrive(s *trace.Step, p passage) {
 func (t *pathFinder) enter(s *trace.Step, p passage) {
 	if interior, _ := t.uplink(); interior != "" && p.Uplink == nil && !reserved.Name(t.name(p)) {
 		s.Next = &trace.Arrival{Router: interior, Via: trace.ViaLookup, From: t.id(), To: p.To, Phase: p.Phase, Then: &p.Arrival}
+		s.Next.JobsMade = t.makesJobs(t.Shared.Table.Preview(t.name(p), true).Preview().Subscriptions(nil, false, false))
 		return
 	}
 	if p.Via != trace.ViaBroker && t.linkRoute(s, p) {
@@ -189,7 +192,7 @@ func (t *pathFinder) answerLookup(s *trace.Step, p passage) {
 	up.Routed, _ = t.Shared.Routes.Lookup(p.To, true)
 	from, a := links.Provenance{Side: side}, t.Shared.Table.Preview(name, true).Preview()
 	up.Subscribed = a.Publishes(side)
-	up.Receivers = a.State(from).Reaches || len(a.Subscriptions(side, false)) > 0
+	up.Receivers = a.State(from).Reaches || len(a.Subscriptions(side, p.JobsMade, false)) > 0
 	up.Fallback = t.Shared.Table.Preview(name.WithPhase(address.PhaseFallback), true).Preview().State(from).Reaches
 	s.Next = p.Then
 	s.Next.Uplink = up
@@ -321,8 +324,9 @@ func (t *pathFinder) address(s *trace.Step, a *forward.Address, p passage) {
 	dests, goesUp := t.withUplink(state, a, p)
 	var subscriptions []preview.Subscription
 	if p.Via != trace.ViaInterior {
-		subscriptions = v.Subscriptions(p.from.Side, goesUp && t.Shared.Table.Beyond.Sluice())
+		subscriptions = v.Subscriptions(p.from.Side, p.JobsMade, goesUp && t.Shared.Table.Topics.Delegates())
 	}
+	p.JobsMade = t.makesJobs(subscriptions)
 	s.Waiting, s.WaitReasons = state.Waiting, t.waitReasons(a)
 	if state.Full {
 		s.Set(trace.Waits, "the backlog is at its limit, so senders get no credit")
@@ -447,7 +451,7 @@ func (t *pathFinder) subscriptions(parent *trace.Step, list []preview.Subscripti
 			if each.Spec.Share == "" { // only a shared subscription takes messages back to their edge router
 				next.from.Side = p.from.Side
 			}
-			t.address(t.add(parent, subscriptionStep(each)), t.Shared.Table.Preview(name, true), next)
+			t.subscription(t.add(parent, subscriptionStep(each)), t.Shared.Table.Preview(name, true), next)
 		}
 	}
 	t.omit(parent, omitted, "subscription")

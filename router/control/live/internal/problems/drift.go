@@ -76,7 +76,7 @@ func driftText(d drift.Difference, section, self, others string) string {
 		return fmt.Sprintf("%s exists at router %s, but not at router %s", section, self, others)
 	case d.Attribute == "":
 		return fmt.Sprintf("%s exists at router %s, but not at router %s", section, others, self)
-	case drift.IsDigest(d.Local):
+	case drift.IsDigest(d.Local) || drift.IsDigest(d.Remote):
 		return fmt.Sprintf("%s differs between router %s and router %s in %s", section, self, others, d.Attribute)
 	}
 	const unset = "not set"

@@ -9,6 +9,7 @@ import (
 
 	"sluice/router/address"
 	"sluice/router/address/reserved"
+	"sluice/router/address/subscription"
 	"sluice/router/control/config"
 	"sluice/router/control/live/internal/refusals"
 	"sluice/router/control/measure"
@@ -24,6 +25,18 @@ func (*directory) Section(name string) (topic, configured bool) {
 }
 
 func (*directory) Queue(address.Pattern) string { return "" }
+
+// Namesakes has two subscriptions named "twin" with the same topic, and two named "pair" with different topics.
+func (*directory) Namesakes(share string) []Namesake {
+	list := []Namesake{{Spec: subscription.Spec{Share: share, Address: "t/*"}}}
+	switch share {
+	case "twin":
+		list = append(list, Namesake{subscription.Spec{Share: share, Address: "t/*", Container: "app"}, true})
+	case "pair":
+		list = append(list, Namesake{subscription.Spec{Share: share, Address: "t/a"}, false})
+	}
+	return list
+}
 
 func (*directory) LinkRouted(string) bool { return false }
 

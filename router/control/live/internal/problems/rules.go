@@ -93,6 +93,13 @@ var rules = []rule{
 		others: "other users are held back for their jobs at router %s", seeAll: seeAddresses,
 	},
 
+	// subscriptions.go
+	{
+		kind: measure.AbsentSubscription, grace: shortGrace, find: absentSubscriptions, heading: "Subscription %q has no worker",
+		others: "other subscriptions have no worker, and their messages wait at router %s",
+		seeAll: seeSubscriptions, oldestFirst: true,
+	},
+
 	// no_receivers.go
 	{
 		kind: measure.NoReceivers, grace: shortGrace, find: noReceivers, heading: "No receiver for %q",

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sluice/router/address"
+	"sluice/router/address/subscription"
 	"sluice/router/control/config"
 	"sluice/router/control/enroll"
 	"sluice/router/control/live/internal/failures"
@@ -67,6 +68,7 @@ type Snapshot struct {
 	Links           []Link
 	Suspects        []Suspect // sorted by link
 	Blocked         []BlockedAddress
+	Absences        []Absence
 	Waiting         int // messages at addresses that are full or have no receiver
 	Failing         []failures.Report
 	FullQuotas      []FullQuota
@@ -90,6 +92,8 @@ type Directory interface {
 	LinkRouted(name string) bool
 	// Similar returns the address or pattern of a receiver that name would match but for one typo, or "". It is costly.
 	Similar(name string) string
+	// Namesakes returns the named subscriptions with this share name, in any order. The first call is costly.
+	Namesakes(share string) []Namesake
 }
 
 // A Peer is the other end of a connection. A snapshot has at most one Peer for each connection.
@@ -219,12 +223,31 @@ type FilterBacklog struct {
 	Skipped, Summary bool
 }
 
-// A Loss describes the messages that a subscription or work queue has lost lately. It mirrors forward.Loss.
+// A Loss describes the messages that a subscription or work queue has lost lately. It extends forward.Loss.
 type Loss struct {
 	Key                           string
 	Count, Unevaluated, Receivers uint64
 	Cause                         string
 	Jobs                          bool
+
+	Named    bool // it is a named subscription
+	Declared bool
+	Ended    bool // the named subscription does not exist now
+}
+
+// An Absence is a durable or declared subscription that has no worker, and for which jobs wait at this router.
+type Absence struct {
+	Key         string
+	Declared    bool
+	For, EndsIn time.Duration // EndsIn is 0 if it is declared
+	Waiting     int
+	Holds       bool // publishers wait for these jobs, or for room
+}
+
+// A Namesake is one of the subscriptions that have the same name.
+type Namesake struct {
+	subscription.Spec
+	HasWorkers bool
 }
 
 // A FetchedBacklog is an exchange, a topic or a multicast address at which a broker's messages wait for a receiver.

@@ -99,7 +99,7 @@ function condition(l, stuck) {
       return { bad: 1, words: `has a large message that ${waits} ${STREAM[l.streamWaitsFor](l.waitsForPeer)}` };
     }
     switch (l.waitsFor) {
-      case "receiver": return { bad: 1, words: "waits: nobody receives from this address" };
+      case "receiver": return { bad: 1, words: l.waitsForPeer?.length ? `${waits} a worker of ${l.waitsForPeer}` : "waits: nobody receives from this address" };
       case "receivers": return { bad: 1, words: `${waits} ${l.waitsForPeer ?? "a receiver"}` };
       case undefined: case null: break;
       default: return { bad: 1, words: `${waits} ${l.waitsForPeer ?? l.waitsFor}` };

@@ -203,7 +203,7 @@ export class Traffic {
 }
 
 /**
- * Returns rows that include the wildcard subscriptions, if there is a topic to match them with.
+ * Returns rows that include the wildcard and named subscriptions, if there is a topic to match them with.
  * @param {Page} page
  * @param {Answer[]} answers
  * @returns {Promise<Entity[]>}
@@ -212,7 +212,7 @@ async function patternRows({ management: m }, answers) {
   if (!answers.some((a) => a.addresses.some((row) => row.distribution === "topic"))) return [];
   const long = answers.filter((a) => isPartial(a.addresses)).map((a) => a.router);
   const { entities } = await m.everywhere(long, "traffic", ["address", "distribution", "receivers"],
-    { where: [{ attributes: ["address"], contains: ["*", "#"] }], orderBy: ["-toClients"], limit: MAX_ROWS });
+    { where: [{ attributes: ["address"], contains: ["*", "#", "$share/"] }], orderBy: ["-toClients"], limit: MAX_ROWS });
   return entities.concat(answers.flatMap((a) => (a.links || isPartial(a.addresses) ? [] : a.addresses)));
 }
 

@@ -1,4 +1,4 @@
-// Finds the wildcard subscriptions of many topics at once. No router can: it knows only its own receivers.
+// Finds the wildcard and named subscriptions of many topics at once. No router can: it knows only its own receivers.
 
 /** @typedef {import("./types.js").Entity} Entity */
 /** @typedef {{next: Map<string, Branch>, rows: Entity[]}} Branch */
@@ -7,6 +7,10 @@
 const tokens = (name) => name.split(/([./])/);
 /** @param {string} name */
 const isPattern = (name) => tokens(name).some((word) => word === "*" || word === "#");
+/** @param {string} name The row of a named subscription is called $share/NAME/TOPIC, behind its tenant if it has one. */
+const topicOf = (name) => name.replace(/(^|\/)\$share\/[^/]+\//, "$1");
+/** @param {Entity} row */
+const isSubscription = (row) => row.distribution === "topic" && (topicOf(row.address) !== row.address || (row.receivers && isPattern(row.address)));
 /** @returns {Branch} */
 const branch = () => ({ next: new Map(), rows: [] });
 
@@ -17,16 +21,16 @@ const branch = () => ({ next: new Map(), rows: [] });
  */
 export function wildcardIndex(rows) {
   const root = branch();
-  for (const row of rows.filter((r) => r.distribution === "topic" && r.receivers && isPattern(r.address))) {
+  for (const row of rows.filter(isSubscription)) {
     let at = root;
-    for (const token of tokens(row.address)) {
+    for (const token of tokens(topicOf(row.address))) {
       const next = at.next.get(token) ?? branch();
       at.next.set(token, next);
       at = next;
     }
     at.rows.push(row);
   }
-  return (topic) => (isPattern(topic) ? [] : matches(root, tokens(topic), 0).filter((r) => !/^[$_]/.test(topic) || r.address[0] === "$"));
+  return (topic) => (isPattern(topic) ? [] : matches(root, tokens(topic), 0).filter((r) => !/^[$_]/.test(topic) || topicOf(r.address)[0] === "$"));
 }
 
 /**

@@ -53,7 +53,8 @@ export default {
     // Routers keep nothing of a topic that has only anonymous senders, so an unknown address may be one.
     const mayBeTopic = (page.traffic.addresses.get(name)?.distribution || "topic") === "topic";
     const subscriptions = mayBeTopic ? await subscriptionsOf(page, name) : { rows: [], omitted: 0, missing: [] };
-    const patterns = [...new Set(subscriptions.rows.map((s) => s.address))].filter((p) => p !== name).slice(0, MAX_PATTERNS);
+    const sources = subscriptions.rows.flatMap((s) => (s.share ? [s.address, `$share/${s.share}/${s.address}`] : s.address));
+    const patterns = [...new Set([...sources, ...page.traffic.addresses.get(name)?.patterns ?? []])].filter((p) => p !== name).slice(0, MAX_PATTERNS);
     return { name, subscriptions, patterns, links: await loadLinks(page, linkRates, { address: name, patterns }) };
   },
 

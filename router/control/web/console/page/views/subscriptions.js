@@ -2,13 +2,15 @@ import { h } from "../dom.js";
 import { linkTo, listView, peerLink } from "../parts.js";
 import { fullName } from "../peers.js";
 import { MAX_ROWS, oneOf } from "../selection.js";
+import { duration } from "../words.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
 
 const COUNTS = ["receiverCount", "matchedCount", "unmatchedCount", "lostCount", "waitingCount"];
 
 /**
- * A shared subscription has a row at every router that knows it, each with its part of the counts.
+ * A named subscription has a row at every router that knows it, each with its part of the counts. Each router keeps its own
+ * times, so the merged row has the longest absence and the earliest end.
  * @param {Entity[]} subscriptions
  */
 function mergeShared(subscriptions) {
@@ -18,6 +20,8 @@ function mergeShared(subscriptions) {
     const key = s.kind === "shared" ? s.addressKey : s.key, first = merged.get(key);
     const row = first ?? { ...s, key, routers: [] };
     if (first) for (const name of COUNTS) row[name] = (row[name] ?? 0) + (s[name] ?? 0);
+    if (s.absentSeconds != null) row.absentSeconds = Math.max(row.absentSeconds ?? 0, s.absentSeconds);
+    if (s.endsInSeconds != null) row.endsInSeconds = Math.min(row.endsInSeconds ?? Infinity, s.endsInSeconds);
     if (s.receiverCount) row.routers.push(s.router.id);
     merged.set(key, row);
   }
@@ -64,10 +68,13 @@ export async function subscriptionsOf({ management: m, routers }, topic) {
   };
 }
 
+/** @param {number | undefined} seconds */
+const durationOrDash = (seconds) => (seconds == null ? "–" : duration(seconds));
+
 /** @type {import("../types.js").Column[]} */
 export const subscriptionColumns = [
   { title: "Address", order: ["address"], value: (s) => s.address, show: (s) => linkTo("addresses", s.address) },
-  { title: "Kind", order: ["kind"], value: (s) => s.kind },
+  { title: "Kind", order: ["kind", "lifetime"], value: (s) => s.lifetime ?? s.kind },
   { title: "Subscriber", order: ["share", "container"], value: (s) => s.share ?? fullName(s.client), show: (s) => s.share ?? peerLink(s.connection, s.client) },
   { title: "Filter", order: ["filter"], value: (s) => s.filter, show: (s) => [s.filter && h("code", {}, s.filter), s.noLocal ? " no-local" : !s.filter && "–"] },
   { title: "Receivers", order: ["receiverCount"], value: (s) => s.receiverCount, numeric: true },
@@ -75,6 +82,8 @@ export const subscriptionColumns = [
   { title: "Unmatched", order: ["unmatchedCount"], value: (s) => s.unmatchedCount, numeric: true },
   { title: "Lost", order: ["lostCount"], value: (s) => s.lostCount, numeric: true },
   { title: "Waiting", order: ["waitingCount"], value: (s) => s.waitingCount, numeric: true },
+  { title: "Absent", order: ["absentSeconds"], value: (s) => s.absentSeconds, show: (s) => durationOrDash(s.absentSeconds), numeric: true },
+  { title: "Ends in", order: ["endsInSeconds"], value: (s) => s.endsInSeconds, show: (s) => durationOrDash(s.endsInSeconds), numeric: true },
   { title: "Routers", value: (s) => s.routers.join(", ") },
 ];
 
@@ -85,7 +94,7 @@ export default listView({
   empty: "There are no subscriptions.",
   guide: "subscriptions",
   sort: "Address",
-  searched: ["address", "kind", "share", "container", "filter"],
+  searched: ["address", "kind", "lifetime", "share", "container", "filter"],
   columns: subscriptionColumns,
   rows: (subscriptions, page) => withClients(page.management, mergeShared(subscriptions)),
 });

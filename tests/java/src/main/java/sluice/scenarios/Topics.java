@@ -4,10 +4,15 @@ import static sluice.runner.Kind.PLAIN;
 import static sluice.runner.Kind.ROUTED;
 
 import jakarta.jms.JMSContext;
+import jakarta.jms.JMSException;
 import jakarta.jms.MessageConsumer;
+import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import sluice.runner.Feeder;
 import sluice.runner.Inbox;
 import sluice.runner.Kind;
@@ -31,6 +36,7 @@ final class Topics {
             all.add(Scenario.of("topicWithoutSubscriber", Topics::publish, kind));
             all.add(Scenario.of("topicIdleSubscriber", run -> idleSubscriber(run, false), kind));
             all.add(Scenario.of("topicIdleSharedSubscriber", run -> idleSubscriber(run, true), kind));
+            all.add(Scenario.of("topicListenerThrows", Topics::listenerThrows, kind));
             all.add(Scenario.of("noLocal", Topics::noLocal, kind));
         }
         return all;
@@ -73,6 +79,35 @@ final class Topics {
         run.observe("sent before receive", feeder.finishesWithin(completes ? Wait.TIMEOUT_MILLIS : 500));
         run.inbox("received").receive(idle, 1);
         feeder.await();
+    }
+
+    /** A listener throws at its first attempt for every second message, and still processes every message once. */
+    private static void listenerThrows(Run run) throws Exception {
+        var failed = new HashSet<Integer>();
+        var subscribed = new CountDownLatch(1);
+        var processed = new Inbox();
+        run.session().createConsumer(run.topic(0)).setMessageListener(message -> {
+            try {
+                int id = Messages.id(message);
+                if (id < 0) {
+                    subscribed.countDown();
+                } else if (id % 2 == 1 && failed.add(id)) {
+                    throw new IllegalStateException("first attempt");
+                } else {
+                    processed.onMessage(message);
+                }
+            } catch (JMSException e) {
+                throw new IllegalStateException(e);
+            }
+        });
+        Session publisher = run.farSession();
+        MessageProducer probes = publisher.createProducer(run.topic(0));
+        for (int waited = 0; waited < Wait.TIMEOUT_MILLIS && !subscribed.await(50, TimeUnit.MILLISECONDS); waited += 50) {
+            probes.send(Messages.create(publisher, -1)); // until the publisher's router knows of the subscriber
+        }
+        Messages.send(publisher, run.topic(0), COUNT);
+        processed.await(COUNT);
+        run.observe("processed", processed.ids());
     }
 
     /** The subscriber's own message has the ID -1. */

@@ -1,0 +1,106 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"sluice/router/address"
+	"sluice/router/address/filter"
+	"sluice/router/address/subscription"
+)
+
+// An address section whose pattern is $share/NAME/TOPIC, after the prefix of a tenant if it has one, declares that subscription.
+
+// A Declaration is a subscription that an address section declares.
+type Declaration struct {
+	// Spec is never Implicit. Whether the subscription is depends on the other sections.
+	Spec   subscription.Spec
+	Filter *filter.Filter // nil for none
+}
+
+// namesSubscription reports whether the section is meant to declare a subscription.
+func (a *Address) namesSubscription() bool {
+	_, is := subscription.ParsePublic(address.Trim(a.Pattern + a.Prefix))
+	return is
+}
+
+// Declaration returns the subscription that the section declares. It returns nil for any other section, and with it an error if
+// the section is a declaration that is not valid.
+func (a *Address) Declaration() (*Declaration, error) {
+	s, is := subscription.ParsePublic(address.Trim(a.Pattern + a.Prefix))
+	switch {
+	case !is:
+		return nil, nil
+	case a.Prefix != "":
+		return nil, fmt.Errorf("a prefix cannot declare a subscription; write pattern: %s, exactly as the workers write their source", quoted(a.Prefix))
+	case s.Share == "" || s.Address == "" || subscription.IsPattern(s.Share):
+		return nil, errors.New("a section declares one subscription, with the pattern $share/NAME/TOPIC; only TOPIC may have wildcards")
+	case !subscription.ValidClientID(a.ClientID):
+		return nil, errors.New("clientId has a zero byte; remove it")
+	}
+	s.Container = a.ClientID
+	f, err := filter.ParseSelector(a.Selector)
+	if err != nil {
+		return nil, fmt.Errorf("selector: %s", err.AMQP().Description)
+	}
+	if refusal := s.Validate(); refusal != nil {
+		return nil, errors.New(refusal.Description)
+	}
+	return &Declaration{s, f}, nil
+}
+
+// checkDeclaration reports the errors in a declaration that can be found without reading other sections.
+func (b *builder) checkDeclaration(e *entity, a *Address) {
+	switch _, err := a.Declaration(); {
+	case err != nil && strings.HasPrefix(err.Error(), "selector"):
+		b.mistake(e.posOf("selector"), "%v", err)
+	case err != nil:
+		b.mistake(e.posOf(a.given()), "%v", err)
+	case a.namesSubscription():
+		if a.Distribution == Closest {
+			b.mistake(e.posOf("distribution"), "the workers of a subscription are always balanced; remove distribution: closest")
+		}
+		if g := e.get("keepSubscriptionSeconds"); g != nil && !g.isDefault() {
+			b.needless(g.pos, "keepSubscriptionSeconds has no effect on a declared subscription, which is kept for ever")
+		}
+	default:
+		for _, name := range []string{"selector", "clientId"} {
+			if e.text(name) != "" {
+				b.mistake(e.posOf(name), "%s applies only to a declared subscription; write pattern: $share/NAME/TOPIC", name)
+			}
+		}
+	}
+}
+
+// checkDeclaredTopics reports an error for each declared subscription whose topic cannot have it.
+func (b *builder) checkDeclaredTopics() {
+	c := b.config
+	var sections *address.Tree[*Address]
+	for i := range c.Addresses {
+		d, _ := c.Addresses[i].Declaration()
+		if d == nil {
+			continue
+		}
+		if sections == nil {
+			sections = c.addressTree()
+		}
+		at, _ := sections.Match(d.Spec.Source())
+		undecided := at == nil || !at.DecidesDistribution()
+		isTopic := (at != nil && at.Distribution == Topic) || (at == nil && c.Router.DefaultDistribution == Topic)
+		isJMSTopic := undecided && !subscription.IsPattern(d.Spec.Address)
+		if !isTopic && !isJMSTopic && (at != nil || !b.part) { // if the configuration is partial, the router may have the section
+			b.mistake(c.Addresses[i].Pos, "the subscription %s is declared, but %s is not a topic; give it an address section with distribution: topic",
+				quoted(d.Spec.Public()), quoted(d.Spec.Source()))
+		}
+	}
+}
+
+// addressTree returns an index of the address sections.
+func (c *Config) addressTree() *address.Tree[*Address] {
+	sections := new(address.Tree[*Address])
+	for i := range c.Addresses {
+		sections.Insert(c.Addresses[i].Match, &c.Addresses[i])
+	}
+	return sections
+}

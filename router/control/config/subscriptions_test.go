@@ -1,0 +1,27 @@
+package config
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestDeclarationsAreChecked(t *testing.T) {
+	for section, want := range map[string]string{
+		`pattern: "$share/billing/events/#", singleActive: true, retrySeconds: 300`:       "",
+		`pattern: "$share/billing/events/a", selector: "colour = 'red'", clientId: store`: "",
+		`pattern: "$share/billing/news"`:                                                  "", // a topic of JMS clients needs no section
+		`pattern: "$share/billing/news/#"`:                                                "is not a topic",
+		`pattern: "$share/billing/jobs"`:                                                  "is not a topic",
+		`prefix: "$share/billing/events"`:                                                 "a prefix cannot declare",
+		`pattern: "$share/*/events/#"`:                                                    "only TOPIC may have wildcards",
+		`pattern: "$share/billing"`:                                                       "$share/NAME/TOPIC",
+		`pattern: "$share/billing/events/#", selector: "colour ="`:                        "selector:",
+		`pattern: "$share/billing/events/#", distribution: closest`:                       "always balanced",
+		`prefix: other, clientId: store`:                                                  "applies only to a declared subscription",
+	} {
+		got := mistakesOf("a.yaml", "address:\n- {prefix: events, distribution: topic}\n- {prefix: jobs, workQueue: true}\n- {"+section+"}\n")
+		if (got == "") != (want == "") || !strings.Contains(got, want) || (want != "" && !strings.Contains(got, "a.yaml:4:")) {
+			t.Errorf("%s: %q, want %q in line 4", section, got, want)
+		}
+	}
+}

@@ -1,0 +1,271 @@
+package e2e
+
+import (
+	"testing"
+	"time"
+
+	"sluice/amqp"
+	peer "sluice/amqp/amqptest"
+	"sluice/amqp/encoding"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
+	rawclient "sluice/tests/raw"
+)
+
+// A router that has just started publishes nothing until it has learnt the subscriptions.
+
+var startupOptions = bubble.Options{
+	Limits:    config.Limits{LocalTransactions: true},
+	Addresses: []config.Address{{Prefix: "t", Distribution: config.Topic}},
+}
+
+// A startupNet is the line A–B–C on slow links, with the edge router E at A. B connects to A, and C to B.
+type startupNet struct{ *filterNet }
+
+func newStartupNet(t *testing.T) startupNet {
+	m := bubble.NewMesh(t, startupOptions, "A", "B", "C")
+	m.SetRTT(100 * time.Millisecond)
+	m.Line()
+	m.AddEdge(startupOptions, "E").Join(m.Router("A"))
+	wait(11)
+	return startupNet{&filterNet{Mesh: m, t: t}}
+}
+
+func (n startupNet) restart(id string) *bubble.Router {
+	wait(1)
+	n.Router(id).Stop()
+	return n.Router(id).Restart()
+}
+
+// An earlyMessage says how a client publishes.
+type earlyMessage struct {
+	to                      string
+	anonymous, jms, durable bool
+	leaves                  bool // the message is pre-settled, and its link ends at once
+}
+
+func (e earlyMessage) send(n *filterNet, r *bubble.Router) *rawclient.Sender {
+	m, target, o := rawclient.To(e.to), e.to, rawclient.SenderOptions{Name: "out"}
+	m.Header = &messaging.Header{Durable: e.durable}
+	if e.anonymous {
+		target = ""
+	}
+	if e.jms && e.anonymous {
+		m.MessageAnnotations = encoding.Map{{Key: amqp.Symbol("x-opt-jms-dest"), Value: int8(1)}}
+	} else if e.jms {
+		o.Attach = func(a *frames.Attach) { a.Target.Target.Capabilities = []amqp.Symbol{"topic"} }
+	}
+	out := n.session(r).MustSender(target, o)
+	n.check(out.Send(rawclient.Numbered(m, 20, 1), e.leaves))
+	if e.leaves {
+		n.check(out.Detach())
+	}
+	return out
+}
+
+// wantWait checks for how long the message has no outcome, to a tenth of a second.
+func (e earlyMessage) wantWait(t *testing.T, r *bubble.Router, want time.Duration) {
+	t.Helper()
+	began := time.Now()
+	n := &filterNet{Mesh: r.Mesh(), t: t}
+	n.check(e.send(n, r).WaitSettled(1))
+	if got := time.Since(began); got.Round(100*time.Millisecond) != want {
+		t.Errorf("%+v waited for %v, want %v", e, got, want)
+	}
+}
+
+func TestStartup_EarlyMessageReachesSubscription(t *testing.T) {
+	for _, place := range []struct {
+		name, publisher, worker string
+		durable                 bool
+	}{
+		{"edge", "E", "C", false},
+		{"connector", "C", "A", false},
+		{"connector and listener", "B", "E", false},
+		{"only a listener", "A", "C", true},
+	} {
+		for name, e := range map[string]earlyMessage{
+			"topic":         {to: "t/a"},
+			"anonymous":     {to: "t/a", anonymous: true},
+			"leaves":        {to: "t/a", leaves: true},
+			"JMS":           {to: "news", jms: true},
+			"anonymous JMS": {to: "news", jms: true, anonymous: true},
+		} {
+			t.Run(place.name+"/"+name, bubbles(func(t *testing.T) {
+				n := newStartupNet(t)
+				in := logNumbers(n.session(n.Router(place.worker)), "$share/s/"+e.to, plainReceiver)
+				o := plainReceiver
+				if e.jms {
+					o = jmsSubscriber
+				}
+				live := logNumbers(n.session(n.Router(place.worker)), e.to, o)
+				e.durable = place.durable
+				out := e.send(n.filterNet, n.restart(place.publisher))
+				wait(5)
+				in.want(t, "the worker", 1)
+				live.want(t, "the live subscriber", 1)
+				if got := out.Result(); !e.leaves && got.Accepted != 1 {
+					t.Errorf("the publisher heard %+v", got)
+				}
+			}))
+		}
+	}
+}
+
+// A router that had no neighbour in sight holds back all messages to topics again once one has connected.
+func TestStartup_NeighbourComesIntoSight(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		n := newStartupNet(t)
+		in := logNumbers(n.session(n.Router("C")), "$share/s/t/a", plainReceiver)
+		r := n.restart("A")
+		for !r.Inside().Network.Status().Learning {
+			time.Sleep(10 * time.Millisecond)
+		}
+		earlyMessage{to: "t/a"}.send(n.filterNet, r)
+		wait(3)
+		in.want(t, "the worker", 1)
+	})(t)
+}
+
+// The edge router's messages wait for as long as its interior router, which has restarted too, learns the subscriptions.
+func TestStartup_EdgeWaitsForInterior(t *testing.T) {
+	for name, c := range map[string]struct {
+		interior string
+		durable  bool
+	}{"connector": {"C", false}, "only a listener": {"A", true}} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			n := newStartupNet(t)
+			in := logNumbers(n.session(n.Router("B")), "$share/s/t/a", plainReceiver)
+			n.SetLinkBetween("F", c.interior, new(bubble.Link))
+			interior := n.restart(c.interior)
+			edge := n.AddEdge(startupOptions, "F")
+			edge.Join(interior)
+			earlyMessage{to: "t/a", durable: c.durable}.send(n.filterNet, edge)
+			wait(5)
+			in.want(t, "the worker", 1)
+		}))
+	}
+}
+
+// A subscription without a worker has no address that other routers could announce.
+func TestStartup_AbsentSubscription(t *testing.T) {
+	for _, id := range []string{"A", "C", "E"} {
+		t.Run(id, bubbles(func(t *testing.T) {
+			n := newStartupNet(t)
+			s := n.session(n.Router("B"))
+			first := logNumbers(s, "$share/s/t/a", plainReceiver)
+			wait(1)
+			n.check(first.Detach())
+			earlyMessage{to: "t/a", durable: true}.send(n.filterNet, n.restart(id))
+			wait(5)
+			in := logNumbers(s, "$share/s/t/a", plainReceiver)
+			wait(2)
+			in.want(t, "the next worker", 1)
+		}))
+	}
+}
+
+func TestStartup_CommitWaits(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		n := newStartupNet(t)
+		in := logNumbers(n.session(n.Router("A")), "$share/s/t/a", plainReceiver)
+		r := n.restart("C")
+		client := (&txnNetwork{near: r, far: r}).client().declare()
+		out := client.sender("t/a")
+		for i := range 3 {
+			client.post(out, "", i, 10)
+		}
+		id := client.ask(dischargeBody(client.txn, false))
+		wait(3)
+		if err := client.rejection(id); err != nil {
+			t.Fatal(err)
+		}
+		in.want(t, "the worker", 0, 1, 2)
+	})(t)
+}
+
+func TestStartup_AutoLinkWaits(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		m := bubble.NewMesh(t, startupOptions, "A")
+		m.SetRTT(400 * time.Millisecond)
+		n := &filterNet{Mesh: m, t: t}
+		far := logNumbers(n.session(m.Router("A")), "$share/s/t/a", plainReceiver)
+		o := startupOptions
+		o.AutoLinks = []config.AutoLink{{Address: "t/a", ContainerID: "broker", In: true}}
+		r := m.Add(o, "B")
+		m.Join("A", "B", 1)
+		near := logNumbers(n.session(r), "t/a", plainReceiver)
+		p := r.Broker("broker")
+		link := answer(p)[0]
+		p.Until("the auto-link has credit", "flow")
+		p.Write(peer.With(peer.Settled(0, 0), request("t/a", 20)).On(link.Channel))
+		wait(8)
+		near.want(t, "the local subscriber", 0)
+		far.want(t, "the worker", 0)
+	})(t)
+}
+
+// unanswered gives a router a connector whose peer never answers.
+func unanswered(r *bubble.Router, role config.Role) *bubble.Router {
+	r.Accept(config.Connector{Role: role})
+	return r
+}
+
+func TestStartup_Waits(t *testing.T) {
+	lone := func(t *testing.T) *bubble.Router { return bubble.NewMesh(t, startupOptions, "A").Router("A") }
+	refused := func(mode config.Mode, role config.Role) func(*testing.T) *bubble.Router {
+		return func(t *testing.T) *bubble.Router {
+			o := startupOptions
+			o.Configure = func(c *config.Config) {
+				c.Connectors = []config.Connector{{Name: "c", Host: "nobody", Port: "1", Role: role, Cost: 1, Limits: bubble.Limits()}}
+			}
+			if mode == config.EdgeMode {
+				return bubble.NewEdge(t, o, "E")
+			}
+			return bubble.NewMesh(t, o, "A").Router("A")
+		}
+	}
+	edgeOfLone := func(t *testing.T) *bubble.Router {
+		interior := lone(t)
+		r := interior.Mesh().AddEdge(startupOptions, "E")
+		r.Join(interior)
+		return r
+	}
+	for name, c := range map[string]struct {
+		start          func(*testing.T) *bubble.Router
+		plain, durable time.Duration
+	}{
+		"standalone":            {start: func(t *testing.T) *bubble.Router { return bubble.New(t, startupOptions) }},
+		"only a listener":       {start: lone, durable: 6 * time.Second},
+		"edge of a lone router": {start: edgeOfLone, durable: 6 * time.Second},
+		"refused connector":     {start: refused(config.Interior, config.RoleInterRouter), durable: 10 * time.Second},
+		"refused uplink":        {start: refused(config.EdgeMode, config.RoleEdge)},
+		"unanswered connector":  {func(t *testing.T) *bubble.Router { return unanswered(lone(t), config.RoleInterRouter) }, 10 * time.Second, 10 * time.Second},
+		"unanswered uplink": {func(t *testing.T) *bubble.Router {
+			return unanswered(bubble.NewEdge(t, startupOptions, "E"), config.RoleEdge)
+		}, 10 * time.Second, 10 * time.Second},
+		"joined": {start: func(t *testing.T) *bubble.Router {
+			return bubble.NewMesh(t, startupOptions, "A", "B").Line().Router("B")
+		}},
+		"connector to a broker": {start: refused(config.EdgeMode, config.RoleRouteContainer)},
+	} {
+		t.Run(name+"/plain", bubbles(func(t *testing.T) { earlyMessage{to: "t/a"}.wantWait(t, c.start(t), c.plain) }))
+		t.Run(name+"/durable", bubbles(func(t *testing.T) { earlyMessage{to: "t/a", durable: true}.wantWait(t, c.start(t), c.durable) }))
+	}
+}
+
+func TestStartup_OnlyTopicsWait(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := unanswered(bubble.NewMesh(t, startupOptions, "A").Router("A"), config.RoleInterRouter)
+		s := (&filterNet{Mesh: r.Mesh(), t: t}).session(r)
+		logNumbers(s, "q", plainReceiver)
+		earlyMessage{to: "q", durable: true}.wantWait(t, r, 0)
+		earlyMessage{to: "q", durable: true, anonymous: true}.wantWait(t, r, 0)
+		// The subscriber makes the address a topic, also for a sender that does not say so.
+		logNumbers(s, "news", jmsSubscriber)
+		shortly()
+		earlyMessage{to: "news"}.wantWait(t, r, 9800*time.Millisecond)
+	})(t)
+}

@@ -223,6 +223,9 @@ func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Gr
 	line("send to", "%s", names(g.Targets, g.TargetPatterns))
 	line("connections", "at most %d for each user, %d from each host and %d for the vhost", d.PerUser(), d.PerHost(), v.MaxConnections)
 	line("links", "%s and %s for each connection", number(g.MaxSenders, "sender"), number(g.MaxReceivers, "receiver"))
+	if n := g.MaxMessagesPerSecond; n > 0 {
+		line("rate", "at most %s per second for each user", command.Plural(n, "message"))
+	}
 	line("management", "%s", byListener(principals, describeManagement))
 	manages := widest.Manage().Err == nil
 	routes, routesText := manages && allows(widest, access.CreateLinkRoute), "link routes to this client"

@@ -122,6 +122,7 @@ type Wait struct {
 	Connection  string // the number of the link's connection
 	DeadLetters string // the dead-letter address at which the link's jobs wait
 	Durable     bool   // the link's jobs are durable, so the queue does not accept them on arrival
+	RateLimited bool   // the link's user has reached maxMessagesPerSecond
 }
 
 // SenderWait returns the Wait of the sending link with this name.
@@ -146,7 +147,7 @@ func SenderWait(ctx context.Context, c management.Caller, link string) Wait {
 			if m["linkName"] != link {
 				continue
 			}
-			wait := Wait{Durable: m["waitReason"] == "durable-job"}
+			wait := Wait{Durable: m["waitReason"] == "durable-job", RateLimited: m["waitReason"] == "rate-limit"}
 			wait.Connection, _ = m["connectionId"].(string)
 			if m["waitReason"] == "dead-letter" {
 				key, _ := m[waitsForAddress].(string)

@@ -78,6 +78,7 @@ var vhostGroups = &View{
 		of(count, "receivers", "maxReceivers").rank(3),
 		of(text, "user-id-proxy", "allowUserIdProxy").rank(2),
 		of(text, "tap", "allowTap").rank(2),
+		of(count, "max-rate", "maxMessagesPerSecond").unlessZero().rank(1),
 	},
 }
 

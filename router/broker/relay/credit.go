@@ -45,6 +45,8 @@ type incoming struct {
 	size    links.SizeEstimate
 	partial int64 // bytes of the message that is arriving
 
+	pacer *links.Pacer // nil unless the sender's user has a rate limit
+
 	tuned  buffers.Window // of bytes
 	growth int64          // by how much that exceeds the link's budget
 	taken  uint32         // deliveries that it has been told of
@@ -114,9 +116,23 @@ func (r *Receiver) refill() {
 	if r.heldBack() {
 		return
 	}
-	r.window = target
-	r.credit.Raise(target - left)
-	r.askFlow()
+	if n := r.pacer.Allow(target - left); n > 0 {
+		r.window = left + n
+		r.credit.Raise(n)
+		r.askFlow()
+	}
+}
+
+// SetRateLimit is like links.Receiver.SetRateLimit.
+func (r *Receiver) SetRateLimit(limit links.RateLimit) {
+	if r.state != ended && !r.pacer.Update(limit) {
+		r.pacer = links.NewPacer(limit, r.conn, &r.credit, r.refill)
+	}
+}
+
+func (r *Receiver) endPacing() {
+	r.pacer.End()
+	r.pacer = nil
 }
 
 // tune tells the link's window of the deliveries that have left stage one.
@@ -176,7 +192,8 @@ func (r *Receiver) Flow(f *frames.Flow) error {
 		r.passProperties(f.Properties)
 	}
 	r.answered(f)
-	if r.credit.Flow(f) {
+	if left := r.credit.Left(); r.credit.Flow(f) {
+		r.pacer.Refund(left - r.credit.Left())
 		r.gaveUp = true
 		r.refill()
 	} else if r.draining && r.conn.BreaksOnDrain {

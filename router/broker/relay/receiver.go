@@ -323,6 +323,7 @@ func (r *Receiver) EndBatch() {
 // is aborted.
 func (r *Receiver) Gone(closed bool) {
 	defer r.retire()
+	defer r.endPacing()
 	defer r.uncork()
 	r.relay.leftovers.retry.Stop()
 	r.keepHead(nil)

@@ -23,6 +23,9 @@ func (r *Receiver) Status() links.Status {
 	if s.Credit == 0 && r.relay.leftovers.retry.Running() {
 		s.WaitReason = "departed-senders"
 	}
+	if r.pacer.Waiting() && !s.Paused && !s.Crowded {
+		s.WaitReason = links.WaitRateLimit
+	}
 	return s
 }
 

@@ -27,6 +27,7 @@ const (
 	forSocket    = problems.ForSocket  // the receiver to read
 	forMemory    = "memory"            // the messages that its connection has sent before to be taken
 	forStream    = "stream"            // what its incomplete message waits for (streams.go)
+	forRate      = "rate"              // its turn under the rate limit of its user
 )
 
 // The reasons that a link does not know itself.
@@ -62,6 +63,7 @@ var waitClasses = map[links.WaitReason]waitClass{
 	"subscription-barrier": {backlog: true},
 	"startup":              {backlog: true},
 	"memory-quota":         {backlog: true, waitsFor: forMemory},
+	"rate-limit":           {waitsFor: forRate},
 	"outgoing-bytes":       {waitsFor: forReceivers},
 	"unbound-message":      {waitsFor: forReceivers},
 	"stream-order":         {waitsFor: forReceivers},

@@ -26,6 +26,7 @@ type Peer struct {
 	Container, User, Role string
 
 	Open, Links, Blocked        int
+	RateLimited                 int // links that wait for their user's rate limit
 	OutgoingBytes               int64
 	BytesIn, BytesOut           uint64 // on the sockets
 	DeliveriesIn, DeliveriesOut uint64
@@ -36,6 +37,7 @@ func (p *Peer) Add(o *Peer) {
 	p.Open += o.Open
 	p.Links += o.Links
 	p.Blocked += o.Blocked
+	p.RateLimited += o.RateLimited
 	p.OutgoingBytes += o.OutgoingBytes
 	p.BytesIn += o.BytesIn
 	p.BytesOut += o.BytesOut

@@ -34,6 +34,7 @@ var (
 	descPeerOpen    = gauge("connection_open", "Open connections per client.", peerLabels...)
 	descPeerLinks   = gauge("connection_links", "Attached links per client.", peerLabels...)
 	descPeerBlocked = gauge("connection_blocked", "Connections whose socket send buffer is full.", peerLabels...)
+	descPeerLimited = gauge("connection_rate_limited_links", "Links that wait because their user has reached maxMessagesPerSecond.", peerLabels...)
 	descPeerOut     = gauge("connection_outgoing_bytes", "Bytes queued for a client.", peerLabels...)
 	descPeerBytes   = gauge("connection_bytes_total", "Bytes received from a client (in), and sent to it (out).", append(peerLabels[:3:3], "direction")...)
 	descPeerDel     = gauge("connection_deliveries_total", "Messages received from a client (in), and sent to it (out).", append(peerLabels[:3:3], "direction")...)
@@ -89,13 +90,13 @@ func (c *collection) peers(list []measure.Peer, all measure.Peer, f *folder, now
 		rows[i] = Row{
 			Labels:   []string{label(p.Container), label(p.User), p.Role},
 			Counters: []uint64{p.BytesIn, p.BytesOut, p.DeliveriesIn, p.DeliveriesOut},
-			Gauges:   []float64{float64(p.Open), float64(p.Links), float64(p.Blocked), float64(p.OutgoingBytes)},
+			Gauges:   []float64{float64(p.Open), float64(p.Links), float64(p.Blocked), float64(p.OutgoingBytes), float64(p.RateLimited)},
 			Activity: p.BytesIn + p.BytesOut,
 		}
 	}
 	shown, rest, folded := f.fold(merge(rows), []uint64{all.BytesIn, all.BytesOut, all.DeliveriesIn, all.DeliveriesOut}, now)
 	report := func(r *Row, container, user, role string) {
-		for i, d := range []*prometheus.Desc{descPeerOpen, descPeerLinks, descPeerBlocked, descPeerOut} {
+		for i, d := range []*prometheus.Desc{descPeerOpen, descPeerLinks, descPeerBlocked, descPeerOut, descPeerLimited} {
 			if r.Gauges != nil {
 				c.gauge(d, r.Gauges[i], container, user, role)
 			}

@@ -18,9 +18,11 @@ func (c *Connection) Principal() access.Principal {
 	return access.Principal{User: c.User, Rights: c.Rights, Tenant: string(c.Tenant)}
 }
 
-// SetRights sets Rights for future links. It is called under the connection's lock, after Tenant is set.
+// SetRights sets Rights for future links, and the rate limit for all. It is called under the connection's lock, after Tenant is set.
 func (c *Connection) SetRights(r *access.Rights) {
+	before := c.Rights
 	c.Rights = r
+	c.reviewRate(before)
 	c.principal.Store(new(c.Principal()))
 	if c.routedTo.Load() {
 		c.router.Routes.Review(c)

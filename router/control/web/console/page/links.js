@@ -101,6 +101,7 @@ function condition(l, stuck) {
     switch (l.waitsFor) {
       case "receiver": return { bad: 1, words: l.waitsForPeer?.length ? `${waits} a worker of ${l.waitsForPeer}` : "waits: nobody receives from this address" };
       case "receivers": return { bad: 1, words: `${waits} ${l.waitsForPeer ?? "a receiver"}` };
+      case "rate": return { bad: 1, words: "is slowed by its user's rate limit (maxMessagesPerSecond)" };
       case undefined: case null: break;
       default: return { bad: 1, words: `${waits} ${l.waitsForPeer ?? l.waitsFor}` };
     }

@@ -226,6 +226,9 @@ func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Gr
 	if n := g.MaxMessagesPerSecond; n > 0 {
 		line("rate", "at most %s per second for each user", command.Plural(n, "message"))
 	}
+	if g.RequireUserID {
+		line("user-id", "required in every message")
+	}
 	line("management", "%s", byListener(principals, describeManagement))
 	manages := widest.Manage().Err == nil
 	routes, routesText := manages && allows(widest, access.CreateLinkRoute), "link routes to this client"

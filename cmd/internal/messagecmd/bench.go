@@ -250,6 +250,7 @@ func (p *pair) sendAll(ctx context.Context, outstanding chan<- goamqp.SendReceip
 	limit := newLimit(p.rate / float64(p.pairs))
 	body := pattern(p.size)
 	message := &goamqp.Message{Data: [][]byte{body}}
+	addUserID(message, p.conns[1])
 	end := time.Now().Add(p.duration)
 	for p.duration > 0 || p.sent < uint64(p.count) {
 		now := time.Now()

@@ -272,6 +272,7 @@ func (r *replying) send(ctx context.Context, m *goamqp.Message) error {
 		}
 		defer detach(r.conn, sender)
 	}
+	addUserID(m, r.conn)
 	receipt, err := sender.SendWithReceipt(ctx, m, nil)
 	if err != nil {
 		return err

@@ -83,6 +83,7 @@ func request(c *cli.Context) error {
 		case err != nil:
 			return r.ended(ctx, ctx, err, "%s answered", command.Plural(n, "request"))
 		}
+		addUserID(m, conn)
 		if err := r.ask(ctx, m); err != nil {
 			return err
 		}

@@ -181,6 +181,7 @@ func (s *sending) send(ctx context.Context, conn *goamqp.Conn, sender *goamqp.Se
 		if err != nil {
 			return err
 		}
+		addUserID(m, conn)
 		if d := s.limit.wait(time.Now()); d > 0 {
 			select {
 			case <-time.After(d):

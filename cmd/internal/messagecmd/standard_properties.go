@@ -22,7 +22,7 @@ func standardPropertyFlags() []cli.Flag {
 		&cli.StringFlag{Name: "group-id", Usage: "put the messages in the group `ID`"},
 		&cli.IntFlag{Name: "group-sequence", Usage: "set the position in the group to `N`"},
 		&cli.StringFlag{Name: "reply-to-group-id", Usage: "ask for replies in the group `ID`"},
-		&cli.StringFlag{Name: "user-id", Usage: "name `USER` as the producer of the messages"},
+		&cli.StringFlag{Name: "user-id", Usage: "name `USER` as the producer of the messages (default: your user, if the router requires a user-id)"},
 		&cli.StringFlag{Name: "creation-time", Usage: "set the creation time to the RFC 3339 `TIMESTAMP` (default: now)"},
 		&cli.StringFlag{Name: "absolute-expiry-time", Usage: "set the expiry time to the RFC 3339 `TIMESTAMP`"},
 	}
@@ -76,4 +76,22 @@ func timestamp(c *cli.Context, name string) (*time.Time, error) {
 		return nil, command.Usagef("--%s %q is not valid; use a timestamp such as 2030-01-31T12:00:00Z", name, c.String(name))
 	}
 	return &t, nil
+}
+
+// userIDProperty is present in a router's open frame if the client's messages must have a user-id. Its value is the name of
+// the client's user, which the client cannot know if it has logged in with a certificate or a token.
+const userIDProperty = "sluice.user-id"
+
+// addUserID gives m the user-id that the peer of conn requires, unless m has one.
+func addUserID(m *goamqp.Message, conn *goamqp.Conn) {
+	user, _ := conn.Properties()[userIDProperty].(string)
+	if user == "" {
+		return
+	}
+	if m.Properties == nil {
+		m.Properties = new(goamqp.MessageProperties)
+	}
+	if len(m.Properties.UserID) == 0 {
+		m.Properties.UserID = []byte(user)
+	}
 }

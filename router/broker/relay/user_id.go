@@ -12,8 +12,8 @@ import (
 type Guard interface {
 	// ChecksUserID reports whether the next message has to be checked.
 	ChecksUserID() bool
-	// CheckUserID returns the reason why a message is refused, or nil. Unreadable is the decoding error, if any, that
-	// prevents the message's user-id from being determined.
+	// CheckUserID returns the reason why a message is refused, or nil. The id is empty if the message has none. Unreadable
+	// is the decoding error, if any, that prevents the message's user-id from being determined.
 	CheckUserID(to string, id []byte, unreadable error) *amqp.Error
 }
 
@@ -48,8 +48,12 @@ func (r *Receiver) checkUser(f *frame) *amqp.Error {
 	}
 	var id []byte
 	err := r.check.order.Write(f.payload.Bytes())
-	if err == nil && !r.check.found {
+	searching := !r.check.found
+	if err == nil && searching {
 		id, err = r.findUserID(f)
+	}
+	if err == nil && !(searching && r.check.found) { // the properties end in another frame
+		return nil
 	}
 	q := &r.relay.request
 	return q.Guard.CheckUserID(q.Info.Address, id, err)

@@ -203,7 +203,7 @@ func TestGroupValues(t *testing.T) {
 			MaxMessageSize: 5, MaxSenders: 6, MaxReceivers: 7, Sources: []string{"s"}, Targets: []string{"t"}, TargetPatterns: true,
 			AllowDynamicSource: on, AllowAnonymousSender: !on, AllowUserIDProxy: on, AllowWaypointLinks: !on, AllowFallbackLinks: on,
 			AllowSharedSubscriptions: !on, AllowTap: on, AllowDynamicLinkRoutes: !on, AllowAdminStatusUpdate: on, ManagementForAll: on,
-			MaxMessagesPerSecond: 8,
+			MaxMessagesPerSecond: 8, RequireUserID: on,
 		}
 		a, b, management := "no", "yes", ""
 		if on {
@@ -215,7 +215,7 @@ func TestGroupValues(t *testing.T) {
 			"sources": drift.Digest("s"), "sourcePattern": drift.Digest(), "targets": drift.Digest(), "targetPattern": drift.Digest("t"),
 			"allowDynamicSource": a, "allowAnonymousSender": b, "allowUserIdProxy": a, "allowWaypointLinks": b, "allowFallbackLinks": a,
 			"allowSharedSubscriptions": b, "allowTap": a, "allowDynamicLinkRoutes": b, "allowAdminStatusUpdate": a, "allowManagementChanges": management,
-			"maxMessagesPerSecond": "8",
+			"maxMessagesPerSecond": "8", "requireUserId": management,
 		}
 		if diff := cmp.Diff(want, section(drift.Key{}, groupValues(&g)).Attributes); diff != "" {
 			t.Error(diff)

@@ -385,6 +385,9 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 		if scope := s.managementScope(c); scope != "" {
 			c.say(wire.PropManagement, scope)
 		}
+		if h.RequiresUserID() && !c.Role.BetweenRouters() {
+			c.say(wire.PropUserID, h.User)
+		}
 		conn.Config().Properties = s.openProperties(c)
 		c.Opened = true
 		if c.In && !c.login.NeedsToken() {

@@ -121,25 +121,6 @@ func (c *Connection) decideTo(to []byte) (renamed string, refusal *amqp.Error) {
 	return v.Address, nil
 }
 
-// checkUserID decides whether the peer may send a message with the given user-id, which is nil if it is unknown. The routed
-// flag says that the message takes a link route. On such a link, only an edge router knows the users of its clients, so it
-// may name other users unless its group explicitly forbids that (access.Rights.EdgeProxy).
-//
-// The user-id is unknown, and a checked message is rejected, whenever a receiver could find another user-id in it:
-//
-//   - The header, annotations or properties are repeated or out of order. The other sections may come in any order, because
-//     rhea does not send its footer last.
-//   - The message does not consist of AMQP sections. This holds for every message-format, because many receivers ignore
-//     that field.
-//   - The message takes a link route in several frames, and its properties do not end within 64 KiB.
-func (c *Connection) checkUserID(id []byte, routed bool) *amqp.Error {
-	action := access.NameUser
-	if routed && c.peer.Class() == links.EdgeUplink {
-		action = access.RelayUser
-	}
-	return c.Principal().Decide(action, borrow(id)).Err
-}
-
 // borrow returns b as a string without copying it, which saves an allocation for each message. The string must not be kept.
 func borrow(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 

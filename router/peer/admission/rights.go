@@ -49,10 +49,8 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 		}
 		batch = slices.DeleteFunc(batch, func(d *links.Delivery) bool { return g.astray(r, d) })
 	}
-	if restricted && g.of.checkUserID(nil, false) != nil {
-		if slices.ContainsFunc(batch, g.impersonates) {
-			batch = slices.DeleteFunc(links.Singly(batch), func(d *links.Delivery) bool { return g.impersonates(d) && g.unmasks(r, d) })
-		}
+	if restricted && g.of.checksUserID(false) {
+		batch = g.withValidUserIDs(r, batch)
 	}
 	watched := restricted || g.of.Rights != nil || g.of.Local || g.of.OnRequest != nil
 	if (g.manages || named) && watched && slices.ContainsFunc(batch, g.requests) {
@@ -161,40 +159,6 @@ func (g *guard) astray(r *links.Receiver, d *links.Delivery) bool {
 		r.Drop(d, messaging.Rejected(refusal))
 	}
 	return refusal != nil
-}
-
-// forgedUserID is the reason in the log for a message that names another user.
-const forgedUserID = "its user-id names another user"
-
-// impersonates tells whether a message names another user.
-func (g *guard) impersonates(d *links.Delivery) bool {
-	return !d.NamesOnly(func(user []byte) bool { return g.of.checkUserID(user, false) == nil })
-}
-
-// unmasks refuses a message that does.
-func (g *guard) unmasks(r *links.Receiver, d *links.Delivery) bool {
-	g.of.logForbidden(r.Info().Address, forgedUserID)
-	r.Drop(d, messaging.Rejected(g.of.checkUserID(nil, false)))
-	return true
-}
-
-// A routedGuard is the relay.Guard of a connection.
-type routedGuard struct{ of *Connection }
-
-func (g routedGuard) ChecksUserID() bool { return g.of.checkUserID(nil, true) != nil }
-
-func (g routedGuard) CheckUserID(to string, id []byte, unreadable error) *amqp.Error {
-	why := forgedUserID
-	if unreadable != nil {
-		id, why = nil, "its user-id cannot be checked: "+amqp.Text(unreadable)
-	} else if len(id) == 0 {
-		return nil
-	}
-	refusal := g.of.checkUserID(id, true)
-	if refusal != nil {
-		g.of.forbade(to, amqp.Errorf(refusal.Condition, "%s", why), why)
-	}
-	return refusal
 }
 
 // requests tells whether a message is for management.

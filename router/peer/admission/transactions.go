@@ -135,11 +135,10 @@ func (t *transactions) CheckReceive(link links.Info, local bool) *amqp.Error {
 
 // CheckSend implements transaction.Addresses. The guard applies the same rights when the message is forwarded.
 func (t *transactions) CheckSend(link links.Info, m transaction.Envelope, local bool) (reply bool, refusal *amqp.Error) {
-	if len(m.UserID) > 0 {
-		if refusal = t.of.checkUserID(m.UserID, false); refusal != nil {
-			t.of.forbade(cmp.Or(link.Address, string(m.To)), refusal, forgedUserID)
-			return false, refusal
-		}
+	target := cmp.Or(link.Address, string(m.To))
+	if refusal, why := t.of.judgeUserID(target, m.UserID, nil, false); refusal != nil {
+		t.of.forbade(target, refusal, why)
+		return false, refusal
 	}
 	to := link.Address
 	if to == "" {

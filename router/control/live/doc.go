@@ -9,7 +9,7 @@
 //	waits.go     why it waits, and for whom
 //	problems.go, problems_links.go, suspects.go
 //	             the snapshot in which package problems finds what is wrong
-//	slow_subscribers.go, interruptions.go, sites.go, reload.go, typos.go
+//	slow_subscribers.go, dominant_senders.go, interruptions.go, sites.go, reload.go, typos.go
 //	             the parts of it that need a history
 //	lost.go      edge routers that have vanished
 //	refusals.go  logins that were refused

@@ -42,6 +42,7 @@ type knownLink struct {
 	lookup *routeLookup // nil unless it is a receiver of ADDRESS::QUEUE at an edge router
 
 	unsettledLimit int64
+	load           senderLoad
 	jobTime        time.Duration // of its address, while its receiver has a message
 
 	afterAbort    bool  // its receiver has made no progress since an aborted delivery
@@ -136,6 +137,7 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 	k.stream, k.unsettledLimit = l.Stream, l.UnsettledLimit
 	k.afterAbort, k.abortSize, k.abortTimesOut = l.StoppedAfterAbort(k.tally.Deliveries)
 	k.noteTimeouts(&l, now)
+	k.noteLoad(&l)
 	k.jobTime, k.rate = 0, link.Endpoint().SettleRate(clock.At(now))
 	if !k.in && k.tally.Oldest != 0 {
 		k.jobTime = jobTime(st.addressOf(k.key()))

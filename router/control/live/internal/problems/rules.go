@@ -119,6 +119,10 @@ var rules = []rule{
 	},
 	{kind: measure.FullAddress, find: fullSessions, heading: "Senders to %q are blocked"},
 	{
+		kind: measure.DominantSender, grace: stuckGrace, find: dominantSenders, heading: "One sender dominates %q",
+		others: "other senders congest addresses at router %s", seeAll: seeStuckLinks, oldestFirst: true,
+	},
+	{
 		kind: measure.UnsettledLimit, find: unsettledLimits, heading: "Too many unsettled messages",
 		others: "other links at router %s have reached their limit of unsettled messages", seeAll: seeLinks,
 	},

@@ -193,6 +193,39 @@ func unsettledLimits(s *Snapshot) (list []finding) {
 	return list
 }
 
+// dominantSenders finds the senders that congest an address. They have no Cause, because each router knows only its own
+// clients, and a list of the mesh must show them all.
+func dominantSenders(s *Snapshot) (list []finding) {
+	for i := range s.DominantSenders {
+		d := &s.DominantSenders[i]
+		list = append(list, finding{key: d.ID, since: d.Since, describe: func() measure.Problem { return s.dominantSender(d) }})
+	}
+	return sortedByKey(list)
+}
+
+func (s *Snapshot) dominantSender(d *DominantSender) measure.Problem {
+	name := AddressText(d.Key)
+	p := measure.Problem{
+		Type: "connection", Connection: d.Peer.ID, Name: name, Address: name,
+		Peers:   []string{cmp.Or(d.Peer.Container, d.Peer.Host)},
+		Advice:  "Fix the sender, add receivers, or set maxMessagesPerSecond in the sender's user group. To close its connection",
+		Command: s.here(fmt.Sprint("sluice manage close ", d.Peer.ID)),
+	}
+	to := fmt.Sprintf("to %q", Short(name))
+	if name == "" {
+		to = "on anonymous links"
+		p.Heading = "One sender dominates the anonymous links"
+	}
+	p.Text = fmt.Sprintf("%s (%s) at router %s sends %s faster than the receivers can follow: they take %s from it. "+
+		"It has %d of the %s that this router's clients have in flight there",
+		Short(p.Peers[0]), Short(d.Peer.origin()), s.ID, to, rateText(d.Rate), d.InFlight, Count(int(d.Total), "message"))
+	if d.Limit > 0 {
+		p.Advice = fmt.Sprintf("Fix the sender, add receivers, or lower maxMessagesPerSecond in the sender's user group from %d. "+
+			"To close its connection", d.Limit)
+	}
+	return p
+}
+
 // jobOwners finds the users whose jobs take too much memory, the heaviest first.
 func jobOwners(s *Snapshot) (list []finding) {
 	heavier := func(a, b JobOwner) int {

@@ -74,6 +74,7 @@ type Snapshot struct {
 	FullQuotas      []FullQuota
 	FetchedBacklogs []FetchedBacklog
 	SlowSubscribers []SlowSubscriber
+	DominantSenders []DominantSender
 	FilterBacklogs  []FilterBacklog
 	Losses          []Loss
 	UnmatchedTopics []UnmatchedTopic
@@ -210,6 +211,19 @@ type SlowSubscriber struct {
 	Since  time.Time
 	Rate   float64 // messages a second
 	Behind int     // messages
+}
+
+// A DominantSender is a user, or an anonymous client, that sends faster than the receivers take its messages, and has most of
+// the messages that this router's clients have in flight to the address.
+type DominantSender struct {
+	ID    string // stays the same for as long as this lasts
+	Key   string // of the address; empty if an anonymous link does not show it
+	Peer  *Peer  // the connection with the most messages
+	Since time.Time
+	Rate  float64 // messages a second that are finished
+	Limit int     // the user's maxMessagesPerSecond; 0 for none
+
+	InFlight, Total int64 // messages of this sender, and of all clients of this router
 }
 
 // A FilterBacklog is an address whose filters do not keep up.

@@ -328,6 +328,11 @@ func TestWordingAboutSenders(t *testing.T) {
 			{Peer: worker, Key: "M0outgoing", WaitsFor: ForWindow, Since: ago(40)},
 			{ID: 12, Peer: app, In: true, Key: "M0q", UnsettledLimit: 250},
 		}}},
+		situation{"dominant senders", Snapshot{DominantSenders: []DominantSender{
+			{ID: "a", Key: "M0q", Peer: app, Since: ago(60), Rate: 240, InFlight: 250, Total: 262},
+			{ID: "b", Peer: worker, Since: ago(40), Rate: 20, Limit: 200, InFlight: 250, Total: 250},
+			{ID: "c", Key: "M0burst", Peer: worker, Since: ago(10), Rate: 0.5, InFlight: 1, Total: 1},
+		}}},
 		situation{"streams", Snapshot{Blocked: []BlockedAddress{{Key: "M0unserved"}}, Links: []Link{
 			stream(1, app, "credit", "M0q", worker, 40), stream(2, app, "credit", "M0q", worker, 50),
 			stream(3, app, "order", "M0m", nil, 30), stream(4, peerB, "order", "M0upstream", nil, 30),

@@ -154,6 +154,17 @@ groups:
             that wait for it.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceReceiverStuck'
 
+      - alert: SluiceGroupStuck
+        expr: sluice_problem{kind="stuck-group"} > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'a message group of "{{ $labels.name }}" is stuck'
+          description: >-
+            One job hangs or keeps failing. The later jobs of its group wait for it, and eventually stop their producer.
+          runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceGroupStuck'
+
       - alert: SluiceSubscriberSlow
         expr: sluice_problem{kind="slow-subscriber"} > 0
         for: 30s
@@ -209,7 +220,7 @@ groups:
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceTopicUnmatched'
 
       - alert: SluiceAddressFull
-        expr: sluice_problem{kind="full-address"} unless on (name) sluice_problem{kind=~"stuck-receiver|slow-subscriber"}
+        expr: sluice_problem{kind="full-address"} unless on (name) sluice_problem{kind=~"stuck-receiver|stuck-group|slow-subscriber"}
         for: 1m
         labels:
           severity: warning

@@ -12,6 +12,7 @@ func TestSearchPutsTheBestFirst(t *testing.T) {
 		"delivery.md#order":                             {"order", "ordering", "FIFO"},
 		"work-queues.md#retries-and-poison-messages":    {"poison", "What is a poison message?", "retry", "requeue"},
 		"work-queues.md#dead-letters":                   {"DLQ", "dead-letter"},
+		"work-queues.md#message-groups":                 {"message groups", "JMSXGroupID"},
 		"work-queues.md#a-single-active-worker":         {"standby", "hot standby", "single active consumer"},
 		"work-queues.md#emptying-a-queue-purge":         {"purge", "purge a queue", "empty a queue"},
 		"delivery.md#time-to-live":                      {"ttl"},

@@ -6,16 +6,17 @@ import "testing"
 // sent settled: routers on the way may forget the latter.
 func TestSign(t *testing.T) {
 	p := NewPartner("B", 1, nil)
-	for prefix, want := range map[string][2]bool{
-		p.onCredit: {true, false}, p.onTrust: {false, false}, p.settledOnCredit: {true, true}, p.settledOnTrust: {false, true},
+	for prefix, want := range map[string]Sign{
+		p.onCredit: {Credit: true}, p.onTrust: {}, p.settledOnCredit: {Credit: true, Settled: true}, p.settledOnTrust: {Settled: true},
+		p.toDispatch: {Dispatch: true}, p.settledToDispatch: {Settled: true, Dispatch: true},
 	} {
-		credit, settled, ok := Sign([]byte(prefix[len(Prefix("B")):] + "q"))
-		if !ok || credit != want[0] || settled != want[1] {
-			t.Errorf("%s: %t, %t, %t", prefix, credit, settled, ok)
+		sign, ok := ParseSign([]byte(prefix[len(Prefix("B")):] + "q"))
+		if !ok || sign != want {
+			t.Errorf("%s: %+v, %t", prefix, sign, ok)
 		}
 	}
 	for _, b := range []string{"", "/", "/q", "q/+"} {
-		if _, _, ok := Sign([]byte(b)); ok {
+		if _, ok := ParseSign([]byte(b)); ok {
 			t.Errorf("%q has a sign", b)
 		}
 	}

@@ -41,6 +41,9 @@ func (s *Destination) backlog() Backlog {
 		for _, q := range a.waits.others {
 			b.Waiting -= q.len() - q.offered()
 		}
+		for line := range a.groups.queues {
+			b.Waiting -= line.len()
+		}
 		for next = range a.queues {
 			break
 		}

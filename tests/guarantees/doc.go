@@ -36,6 +36,8 @@
 //	go run ./tests/replay ./tests/guarantees -v -run 'TestLasting$' -lasting.seeds=1000
 //	go run ./tests/replay ./tests/guarantees -run 'TestLasting$' -lasting.first=17 -lasting.seeds=1
 //
+// TestRandomGroups does the same for the order and the exclusion of message groups, with -groups.seeds and -groups.first.
+//
 // Cells in knownFailures are skipped with their reason, and so are the checks in
 // deferredChecks; -known runs them too.
 //

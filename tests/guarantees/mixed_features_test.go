@@ -73,6 +73,7 @@ func (p *plan) features() []feature {
 		{"single-active", &p.singleActive, 50},
 		{"dead-letters", &p.deadLetters, 50},
 		{"accept-queued", &p.acceptQueued, 50},
+		{"message-groups", &p.messageGroups, 50},
 		{"late-workers", &p.lateWorkers, 33},
 		{"backlogs", &p.backlogs, 50},
 		{"closest-jobs", &p.closestJobs, 33},

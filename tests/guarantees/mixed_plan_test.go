@@ -168,7 +168,7 @@ type plan struct {
 	policy, tenants, memoryLimit, heartbeats                                         bool
 	aborts, secondSettlement, lateReplies, ignoredOutcomes, busyWorkers, lateWorkers bool
 	frameworks, reattaches                                                           bool // see mixed_applications_test.go
-	workQueue, singleActive, deadLetters, acceptQueued                               bool // see crew
+	workQueue, singleActive, deadLetters, acceptQueued, messageGroups                bool // see crew
 }
 
 func (p *plan) hasBroker() bool {
@@ -200,6 +200,7 @@ func (p *plan) options(id string) bubble.Options {
 	rule(stallingPrefix, func(a *config.Address) { a.SingleActive, a.UnsettledTimeout = true, mixedUnsettledTimeout })
 	rule(stoppedQueue, func(a *config.Address) { a.WorkQueue, a.AcceptWhen, a.DeadLetterAddress = true, "queued", savedQueue })
 	rule(stoppedOrderedQueue, func(a *config.Address) { a.SingleActive, a.AcceptWhen = true, "queued" })
+	rule(parcels, func(a *config.Address) { a.MessageGroups = true })
 	rule(savedQueue, func(a *config.Address) { a.WorkQueue = true })
 	rule("near", func(a *config.Address) { a.Distribution = config.Closest })
 	rule("again", func(a *config.Address) { a.Redeliver = true })

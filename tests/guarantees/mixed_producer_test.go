@@ -25,14 +25,14 @@ type traits struct {
 
 	durable, firstAcquirer bool
 	toJMSTopic             bool // it has the annotation by which a JMS client says so
-	messageID              string
+	messageID, group       string
 	expiry                 int64 // the absolute-expiry-time, or 0 for none
 }
 
 // template encodes a message with these traits.
 func (t traits) template(bodyBytes int, anonymous bool) *template {
 	sections := &messaging.Message{
-		Properties:            &messaging.Properties{Subject: "subject", To: t.target, HasTo: anonymous},
+		Properties:            &messaging.Properties{Subject: "subject", To: t.target, HasTo: anonymous, GroupID: t.group},
 		ApplicationProperties: encoding.Map{{Key: "colour", Value: t.colour}},
 	}
 	if t.costly {

@@ -20,8 +20,8 @@ type crew struct {
 }
 
 func (m *mixed) startCrews() {
-	on := map[string]bool{tasks: m.workQueue, serial: m.singleActive, retried: m.deadLetters, queued: m.acceptQueued}
-	for _, address := range []string{tasks, serial, retried, queued} {
+	on := map[string]bool{tasks: m.workQueue, serial: m.singleActive, retried: m.deadLetters, queued: m.acceptQueued, parcels: m.messageGroups}
+	for _, address := range []string{tasks, serial, retried, queued, parcels} {
 		if on[address] {
 			ledger := &run{T: m.T, violations: m.violations, start: m.start, quiet: true}
 			m.crews = append(m.crews, &crew{&probe{m: m, ledger: ledger}, address, m.random(address)})
@@ -53,6 +53,9 @@ func (c *crew) hire() {
 	m.logf("%s receives from %s at %s", w.name, c.address, at.ID)
 	if c.address == serial {
 		c.ledger.watchOrder(w, c.unsettled)
+	}
+	if c.address == parcels {
+		c.ledger.watchGroupOrder(w, func(job *message) bool { return len(job.receivers) >= 5 || job.hasOutcome })
 	}
 	if c.hasDeadLetters() {
 		c.receive(site{router: pick(c.rng, m.live)}, deadLettersOf(c.address), pick(c.rng, []int{1, 100}))
@@ -123,6 +126,10 @@ func (c *crew) submit() {
 		c.m.logf("%s has the target %q at %s, pre-settled %t", s.name, target, s.conn.router.ID, s.presettled)
 	}
 	s := pick(c.rng, c.ledger.senders)
+	if c.address == parcels {
+		sendGroups(s, c.rng, c.address, 1+c.rng.IntN(24))
+		return
+	}
 	if c.rng.IntN(12) == 0 {
 		sendTo(s, 1, 160<<10, c.address)
 	}

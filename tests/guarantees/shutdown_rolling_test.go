@@ -35,10 +35,13 @@ func withRollingQueues(o *bubble.Options) {
 	ordered := o.Addresses[i]
 	ordered.Prefix = entries
 	ordered.SingleActive = true
+	grouped := o.Addresses[i]
+	grouped.Prefix = parcels
+	grouped.MessageGroups = true
 	ofTenants := o.Addresses[i]
 	ofTenants.Prefix = ""
 	ofTenants.Pattern = "*/q"
-	o.Addresses = append(o.Addresses, ordered, ofTenants, config.Address{Pattern: "*/" + dead, WorkQueue: true})
+	o.Addresses = append(o.Addresses, ordered, grouped, ofTenants, config.Address{Pattern: "*/" + dead, WorkQueue: true})
 	o.Configure = func(c *config.Config) {
 		if c.Router.Mode == config.EdgeMode {
 			tenants := c.Listeners[0]
@@ -69,8 +72,12 @@ type rollout struct {
 	standby   map[string]bool // the edge routers with two uplinks
 	residents map[string]*resident
 
+	groupRNG     *rand.Rand  // separate, so that the groups change no other draw of a seed
+	groupWorkers []*resident // of the queue with message groups
+
 	accepted  []*message // jobs that must be done or become dead letters
 	overtaken bool       // a router has warned of the order
+	setAside  bool       // a router has made dead letters of jobs in groups
 	load      rollingLoad
 }
 
@@ -90,7 +97,9 @@ func TestShutdown_RollingRestart(t *testing.T) {
 			c := cell{path: p, size: small, rtt: oneOf(rng, 0, shortRTT, 100*time.Millisecond)}
 			executeWithoutLedger(t, c, func(r *run) {
 				o := &rollout{run: r, rng: rng, mesh: r.routers[0].Mesh(), standby: map[string]bool{}, residents: map[string]*resident{}}
+				o.groupRNG = rand.New(rand.NewPCG(uint64(seed), 1))
 				o.addEdges()
+				o.addGroupWorkers()
 				o.addResidents()
 				o.drawLoad()
 				for _, id := range o.order() {
@@ -150,8 +159,43 @@ func (o *rollout) addResidents() {
 	o.sleep(12 * time.Second) // for the election of the single active worker
 }
 
+func (o *rollout) addGroupWorkers() {
+	for range o.groupRNG.IntN(4) {
+		r := &resident{
+			router: oneOf(o.groupRNG, slices.Concat(o.interiors, o.edges)...), address: parcels, outcome: messaging.Accepted,
+			prefetch: oneOf(o.groupRNG, 1, 100), jobTime: oneOf(o.groupRNG, tick, 300*time.Millisecond),
+		}
+		o.groupWorkers = append(o.groupWorkers, r)
+		o.attachResident(r)
+	}
+}
+
+// submitGroups leaves a backlog of several groups at a router.
+func (o *rollout) submitGroups(at site) {
+	const n = 60
+	first := len(o.messages)
+	s := o.sender(at, parcels)
+	for range n {
+		s.enqueue(1, traits{group: fmt.Sprint("parcel-", o.groupRNG.IntN(4))}.template(100, false))
+	}
+	o.await(timeout, "the outcomes", func() bool { return s.sent == n && !s.waiting() })
+	o.accepted = append(o.accepted, slices.DeleteFunc(slices.Clone(o.messages[first:]), func(m *message) bool { return m.sender != s })...)
+	s.close()
+}
+
+// watchGroups checks the order of the jobs that w gets. A stopping router may make a job a dead letter, and a sole one may lose it.
+func (o *rollout) watchGroups(w *worker) {
+	o.watchGroupOrder(w, func(job *message) bool {
+		mayBeDeadLetter := o.residents[dead] != nil && o.setAside
+		return mayBeDeadLetter || !slices.Contains(o.accepted, job)
+	})
+}
+
 func (o *rollout) attachResident(r *resident) {
 	w := o.worker(o.at(r.router), r.address, r.prefetch, r.jobTime)
+	if r.address == parcels {
+		o.watchGroups(w)
+	}
 	w.decide = func() messaging.DeliveryState { return r.outcome }
 	r.workers = append(r.workers, w)
 }
@@ -195,6 +239,7 @@ func (o *rollout) leaveLargeJobs(at site) {
 func (o *rollout) restart(id string) {
 	at := o.at(id)
 	o.submit(o.sender(at, entries), 20).close()
+	o.submitGroups(at)
 	if slices.Contains(o.edges, id) {
 		tenant := site{router: at.router, hostname: "acme"}
 		link := o.dial("tenant", tenant, edgeTenants).begin(0, false, sessionWindow).attach(amqptest.Sending("tenant", 0, "q"))
@@ -225,6 +270,11 @@ func (o *rollout) restart(id string) {
 	for _, address := range []string{queued, imports, dead, entries, tenantQueue, "acme/" + dead, topic} {
 		r := o.residents[address]
 		if r != nil && r.router == id {
+			o.attachResident(r)
+		}
+	}
+	for _, r := range o.groupWorkers {
+		if r.router == id {
 			o.attachResident(r)
 		}
 	}
@@ -281,7 +331,9 @@ func (o *rollout) checkLog(id string) {
 		o.accepted = nil
 	}
 	for _, line := range o.mesh.Router(id).Inside().Logs.Recent(100) {
-		o.overtaken = o.overtaken || strings.Contains(line.Text, "can overtake")
+		ofGroups := strings.Contains(line.Text, parcels)
+		o.overtaken = o.overtaken || (strings.Contains(line.Text, "can overtake") && !ofGroups)
+		o.setAside = o.setAside || (strings.Contains(line.Text, "set aside") && ofGroups)
 		if strings.Contains(line.Text, "jobs are lost") && !alone {
 			o.Errorf("%s: %s", id, line.Text)
 		}
@@ -299,6 +351,7 @@ func (o *rollout) checkJobs() {
 	for _, address := range []string{queued, imports, entries, "acme/" + dead} {
 		o.worker(o.at("A"), address, 100, 0)
 	}
+	o.watchGroups(o.worker(o.at("A"), parcels, 100, 0))
 	o.rejecter(o.at("A"), tenantQueue)
 	outsider := o.worker(o.at("A"), dead, 100, 0)
 	o.eventually(5*time.Minute, func() bool { return !slices.ContainsFunc(o.accepted, isUnfinished) })

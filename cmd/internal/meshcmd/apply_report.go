@@ -144,7 +144,7 @@ func sectionsOf(m *config.Mesh) *config.Config {
 func (r *publishReport) addWorkQueues(next *config.Mesh) {
 	sections := sectionsOf(next).Addresses
 	for i, line := range command.AddressLines(sections) {
-		if sections[i].WorkQueue || sections[i].SingleActive {
+		if sections[i].SetsWorkQueue() {
 			r.WorkQueues = append(r.WorkQueues, line)
 		}
 	}

@@ -38,11 +38,11 @@ var defaultChanges = []difference{
 		"A message of up to 4 MiB, or 32 MiB at a work queue, is forwarded only when it is complete. A broken upload no longer " +
 			"reaches receivers, but they cannot read a message while it is being sent.",
 		"For the old default, set wholeBytes: 0 in each address section, and in one with the pattern #" + catchAll},
-	{anyAddress(func(a *config.Address) bool { return a.HoldsMessages() && !a.WorkQueue && !a.SingleActive }),
+	{anyAddress(func(a *config.Address) bool { return a.HoldsMessages() && !a.SetsWorkQueue() }),
 		"The messages of a receiver that leaves go to the next receiver, and wait for one while their sender is attached. They can arrive twice.",
 		"To return them to their senders, set withoutReceiver: pause, which sluice 0.8 does not know, in each balanced or closest " +
 			"section that is no work queue, and in one with the pattern #" + catchAll},
-	{addresses(func(a *config.Address) bool { return (a.WorkQueue || a.SingleActive) && a.Retry == 0 }),
+	{addresses(func(a *config.Address) bool { return a.SetsWorkQueue() && a.Retry == 0 }),
 		"A work queue tries a failing job for 300 s instead of about 4 s, and without a limit if giving up would lose it. " +
 			"A router that loses jobs when it stops exits with status 4.",
 		"If producers need a quick rejection, set retrySeconds: 1 in the section."},

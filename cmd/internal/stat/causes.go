@@ -59,8 +59,8 @@ func (p *problem) concerns(address string) bool {
 // Past losses, refusals of other clients and the like cannot.
 func (p *problem) blocks(connection string) bool {
 	switch p.kind {
-	case measure.NoReceivers, measure.AbsentSubscription, measure.StuckReceiver, measure.SlowSubscriber, measure.WaitingStream,
-		measure.RedeliveryQuota, measure.SlowFilters, measure.FailingAutoLink, measure.RefusedTopic, measure.WrongSpelling:
+	case measure.NoReceivers, measure.AbsentSubscription, measure.StuckReceiver, measure.StuckGroup, measure.SlowSubscriber,
+		measure.WaitingStream, measure.RedeliveryQuota, measure.SlowFilters, measure.FailingAutoLink, measure.RefusedTopic, measure.WrongSpelling:
 		return true
 	case measure.FullAddress, measure.UnsettledLimit: // with a connection, they are limits of one sender
 		return p.connection == "" || p.connection == connection

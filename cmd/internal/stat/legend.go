@@ -33,7 +33,7 @@ var meanings = map[string]string{
 	"outcomes":       "What became of the messages that entered the mesh here, and of further copies. Failed attempts are those of this router's receivers.",
 	"peer":           "Container id: the name that the client has given itself.",
 	"phases":         "Phase of the address for senders, and phase for receivers. They differ if messages pass through a queue of a broker: 0 is before the queue, 1 is behind it.",
-	"work-queue":     "Messages wait for the next receiver: the address has workQueue or singleActive.",
+	"work-queue":     "Messages wait for the next receiver: the address has workQueue, singleActive or messageGroups.",
 	"phase":          "Phase of the address: 0, or 1 for messages that have passed through a queue of a broker.",
 	"priority":       "Priority of the messages, if the configuration sets one.",
 	"product":        "Library or program that the client uses.",

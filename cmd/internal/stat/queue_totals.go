@@ -33,7 +33,7 @@ var trafficQuery = management.Query{Type: schema.Prefix + "traffic", Wanted: []s
 
 // sectionQuery reads the address sections of a router's configuration.
 var sectionQuery = management.Query{
-	Type: schema.Prefix + "router.config.address", Wanted: []string{"prefix", "pattern", "workQueue", "singleActive", "deadLetterAddress"},
+	Type: schema.Prefix + "router.config.address", Wanted: []string{"prefix", "pattern", "workQueue", "singleActive", "messageGroups", "deadLetterAddress"},
 }
 
 // subscriptionQuery reads the named subscriptions, which are work queues even while they have no traffic.
@@ -209,7 +209,7 @@ func readAll(ctx context.Context, r Router, q management.Query) (rows []Record, 
 
 // sectionOf returns a section with a zero pattern, which matches nothing, if the router's pattern is not valid.
 func sectionOf(r *Record) section {
-	s := section{name: r.text("pattern"), deadLetterAddress: r.text("deadLetterAddress"), isQueue: r.yes("workQueue") || r.yes("singleActive")}
+	s := section{name: r.text("pattern"), deadLetterAddress: r.text("deadLetterAddress"), isQueue: r.yes("workQueue") || r.yes("singleActive") || r.yes("messageGroups")}
 	parse := address.ParsePattern
 	if s.name == "" {
 		s.name = r.text("prefix")

@@ -69,7 +69,7 @@ func connectorTLS() Column {
 var configAddresses = &View{
 	Name: "config-addresses", Also: []string{"config-address"}, About: "settings of addresses, such as their distribution",
 	title: "Addresses", typ: "router.config.address", names: []string{"name", "prefix", "pattern"}, order: []string{"match"},
-	few: []string{"match", "distribution", "waypoint", "redeliver", "high", "high-count", "without-receiver", "work-queue", "single-active"},
+	few: []string{"match", "distribution", "waypoint", "redeliver", "high", "high-count", "without-receiver", "work-queue", "single-active", "groups"},
 	columns: []Column{
 		made(text, "match", func(r *Record) any {
 			if p := r.text("pattern"); p != "" {
@@ -96,16 +96,17 @@ var configAddresses = &View{
 		of(text, "name", "name").cut(10).rank(7),
 		of(text, "without-receiver", "withoutReceiver").rank(2),
 		made(flagged, "work-queue", func(r *Record) any {
-			if r.get("singleActive") == true {
+			if r.yes("singleActive") || r.yes("messageGroups") {
 				return true
 			}
 			return r.get("workQueue")
-		}, "workQueue", "singleActive").rank(1),
+		}, "workQueue", "singleActive", "messageGroups").rank(1),
 		of(flagged, "single-active", "singleActive").rank(1),
 		of(count, "retry-seconds", "retrySeconds").onlyWide(),
 		of(text, "dead-letters", "deadLetterAddress").onlyWide(),
 		of(text, "accept-when", "acceptWhen").onlyWide(),
 		of(size, "whole", "wholeBytes").unlessZero().onlyWide(),
+		of(flagged, "groups", "messageGroups").rank(1),
 	},
 }
 

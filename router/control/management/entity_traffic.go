@@ -106,6 +106,7 @@ func workQueueSettings(a *traffic.Address) any {
 		{Key: "deadLetterAddress", Value: orNil(w.DeadLetter)},
 		{Key: "acceptWhen", Value: acceptWhen},
 		{Key: "singleActive", Value: w.SingleActive},
+		{Key: "messageGroups", Value: w.MessageGroups},
 	}
 }
 

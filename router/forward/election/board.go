@@ -1,6 +1,7 @@
 package election
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,7 +22,7 @@ type Board struct {
 	Joining func() bool
 
 	mu     lock.Mutex[Board]      // guards the field below
-	others map[string][]candidate // by the key of the address
+	others map[string][]candidate // by the key of the address; oldest first
 }
 
 type candidate struct {
@@ -31,6 +32,13 @@ type candidate struct {
 
 // Unreachable stands for a router that may have a candidacy, and to which there is no path now.
 const Unreachable = ""
+
+// dispatcherMark precedes the key of an address in the election of its dispatcher. No key begins with it.
+const dispatcherMark = "*"
+
+// DispatcherKey returns what takes the place of an address's key in the election of the router that dispatches its message groups.
+// That election is separate, because routers may disagree on whether the address has singleActive or messageGroups.
+func DispatcherKey(address string) string { return dispatcherMark + address }
 
 // rankBits leaves room to count beyond any rank that is accepted.
 const rankBits = 62
@@ -53,9 +61,12 @@ func parse(key string) (address string, rank int64) {
 	return address, int64(n)
 }
 
-// Knows reports whether key has been learnt as a candidacy of that router.
+// Knows reports whether key has been learnt as that router's candidacy for a single active receiver.
 func (b *Board) Knows(key, router string) bool {
 	address, rank := parse(key)
+	if strings.HasPrefix(address, dispatcherMark) {
+		return false
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Contains(b.others[address], candidate{router, rank})
@@ -74,6 +85,7 @@ func (b *Board) Learn(key, router string, on bool) (address string) {
 	list := slices.DeleteFunc(b.others[address], func(other candidate) bool { return other == c })
 	if on {
 		list = append(list, c)
+		slices.SortFunc(list, func(x, y candidate) int { return cmp.Or(cmp.Compare(x.rank, y.rank), cmp.Compare(x.router, y.router)) })
 	}
 	switch {
 	case len(list) == 0:
@@ -83,7 +95,7 @@ func (b *Board) Learn(key, router string, on bool) (address string) {
 	default:
 		b.others[address] = list
 	}
-	return address
+	return strings.TrimPrefix(address, dispatcherMark)
 }
 
 // Enter announces this router as a candidate for an address, and returns its rank. The rank is the time now, or higher than
@@ -102,7 +114,7 @@ func (b *Board) Enter(address string, now int64) (rank int64) {
 // Leave undoes Enter.
 func (b *Board) Leave(address string, rank int64) { b.Announce(announcement(address, rank), false) }
 
-// Older returns the routers whose candidacies go before this router's.
+// Older returns the routers whose candidacies go before this router's, oldest first.
 func (b *Board) Older(address string, rank int64) (routers []string) {
 	if b.Joining != nil && b.Joining() {
 		routers = append(routers, Unreachable)

@@ -1,4 +1,5 @@
-// Package election decides which router has the active receiver of an address with singleActive.
+// Package election decides which router has the active receiver of an address with singleActive. Its Board also ranks the
+// routers that could dispatch the jobs of an address with messageGroups.
 //
 // An interior router with receivers for such an address announces itself as a candidate (board.go), and announces the
 // address itself only while it leads. So senders, including senders at Qpid Dispatch, see one router with a receiver. An

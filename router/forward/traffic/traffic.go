@@ -68,6 +68,7 @@ type WorkQueue struct {
 	Retry, UnsettledTimeout    time.Duration
 	DeadLetter                 string // the dead-letter address, with the prefix of the queue's tenant
 	AcceptQueued, SingleActive bool
+	MessageGroups              bool
 	DeadLettersWait            bool // jobs have been given up, and wait for room at the dead-letter address
 }
 

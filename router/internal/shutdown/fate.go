@@ -26,7 +26,8 @@ type situation struct {
 	leaving      bool // the whole backlog has begun to leave
 	small        bool // the unfinished jobs of all queues could still cross a slow line
 
-	ordered     bool // the queue has singleActive
+	ordered     bool // the queue has singleActive or messageGroups
+	grouped     bool // the queue has messageGroups
 	nearest     bool // the queue has the distribution closest
 	deadLetters bool // the queue's jobs are dead letters, and its workers are their readers
 	leaveTenant bool // the jobs belong to a tenant, and may go to a neighbour of 0.8 that does not know it

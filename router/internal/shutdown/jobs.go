@@ -145,7 +145,8 @@ func (r *rescue) observe(a *forward.Address, now time.Time) (*queue, situation) 
 		nearlyOnTime: q.queued+q.held <= ((1 + 3*q.allowed) / 4).of(q.peak),
 		progress:     q.queued+q.held+q.setAside+q.offers.gone() < q.peak,
 		leaving:      q.offeredAll && q.offers.gone() > 0,
-		ordered:      rule.SingleActive,
+		ordered:      rule.SingleActive || rule.Groups,
+		grouped:      rule.Groups,
 		nearest:      rule.Distribution == forward.Closest,
 		deadLetters:  jobs.DeadLetter,
 		leaveTenant:  q.offers.check.waived,
@@ -234,13 +235,15 @@ func (r *rescue) carryOut(q *queue, s situation, f fate, now time.Time) fate {
 // offer makes the queue's next offer.
 //
 // At an ordered queue, the first offer overtakes the held jobs that the router's own worker will not finish, so they are taken back
-// first. A large backlog leaves too early for that, because saving it needs both the line and the worker.
+// first. A large backlog leaves too early for that, because saving it needs both the line and the worker. With message groups, no job
+// leaves ahead of a held one, so those are always taken back.
 func (r *rescue) offer(q *queue, s situation, part share) {
 	finishesThem := q.held <= 1 && s.progress
-	if s.ordered && s.ownWorker && q.offers.made == 0 && s.stage >= middle && !finishesThem {
+	wouldOvertake := s.ordered && q.offers.made == 0 && s.stage >= middle && !finishesThem
+	if s.ownWorker && (wouldOvertake || (s.grouped && q.held > 0)) {
 		r.requeue(func(_ *links.Sender, other *queue, heir *links.Hop) bool { return other == q && heir == nil }, keepsNone)
 	}
-	b := batch{queue: q.address, bytes: q.bytes, ordered: s.ordered, ofTenant: q.ofTenant}
+	b := batch{queue: q.address, bytes: q.bytes, ordered: s.ordered, ofTenant: q.ofTenant, lastChance: s.stage == final}
 	if part == excess {
 		b.keep = q.keptQueued()
 		b.isExcess = true

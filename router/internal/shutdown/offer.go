@@ -144,6 +144,8 @@ func (o *offers) gone() int {
 
 // A batch describes the jobs that a queue can offer.
 type batch struct {
+	lastChance bool // the shutdown is in its final stage
+
 	queue    *forward.Address
 	keep     int // the first so many jobs stay in the queue
 	isExcess bool
@@ -209,7 +211,7 @@ func (o *offers) send(b batch, n *neighbour, extra, probes bool) bool {
 	if probes {
 		maxJobs = probeJobs
 	}
-	sent, bytes := b.queue.Control().OfferJobs(heir, b.keep, maxJobs, min(maxBatchBytes, n.room()))
+	sent, bytes := b.queue.Control().OfferJobs(heir, b.keep, maxJobs, min(maxBatchBytes, n.room()), b.lastChance)
 	if sent == 0 {
 		return false
 	}

@@ -46,7 +46,7 @@ type Rule struct {
 // depend on each router's memory.
 var optionNames = []string{
 	"priority", "enableFallback", "redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds", "stallTimeoutSeconds",
-	"withoutReceiver", "workQueue", "singleActive", "retrySeconds", "deadLetterAddress", "acceptWhen", "wholeBytes",
+	"withoutReceiver", "workQueue", "singleActive", "retrySeconds", "deadLetterAddress", "acceptWhen", "wholeBytes", "messageGroups",
 	"keepSubscriptionSeconds", "selector", "clientId",
 }
 

@@ -257,6 +257,7 @@ address:
   keepSubscriptionSeconds: []
   selector: []
   clientId: []
+  messageGroups: []
 linkRoute:
   prefix: []
   pattern: []

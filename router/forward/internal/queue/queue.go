@@ -80,6 +80,12 @@ func (q *Queue[T]) PutBack(priority uint8, back []T, older func(a, b *T) bool) {
 	}
 }
 
+// Insert puts an entry at a position among those of its priority.
+func (q *Queue[T]) Insert(priority uint8, position int, v T) {
+	l := q.level(priority)
+	l.items = slices.Insert(l.items, l.head+position, v)
+}
+
 // Peek returns the first entry, which is valid until the queue changes. The queue must not be empty.
 func (q *Queue[T]) Peek() *T {
 	l := &q.levels.of[q.Priority()]

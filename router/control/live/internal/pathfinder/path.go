@@ -275,6 +275,9 @@ func workQueueDetail(w *traffic.WorkQueue, d forward.Distribution) string {
 	if w.SingleActive {
 		text += ", single active worker"
 	}
+	if w.MessageGroups {
+		text += ", message groups"
+	}
 	if w.AcceptQueued {
 		text += ", accepted when queued"
 	}

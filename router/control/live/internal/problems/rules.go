@@ -141,6 +141,12 @@ var rules = []rule{
 		others: "other addresses at router %s wait for receivers to settle", seeAll: seeAddresses,
 	},
 
+	// groups.go
+	{
+		kind: measure.StuckGroup, find: stuckGroups, heading: "A message group of %q is stuck",
+		others: "other workers hold up message groups at router %s", seeAll: seeTraffic, oldestFirst: true,
+	},
+
 	// failures.go
 	{
 		kind: measure.FailingMessages, find: failingMessages, heading: "Messages to %q keep failing",

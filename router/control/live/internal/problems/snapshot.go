@@ -71,6 +71,7 @@ type Snapshot struct {
 	Absences        []Absence
 	Waiting         int // messages at addresses that are full or have no receiver
 	Failing         []failures.Report
+	StuckGroups     []StuckGroup
 	FullQuotas      []FullQuota
 	FetchedBacklogs []FetchedBacklog
 	SlowSubscribers []SlowSubscriber
@@ -199,6 +200,18 @@ type FullQuota struct {
 	Key   string
 	Peer  *Peer // the receiver with the most unsettled bytes; nil for another interior router
 	Bytes int64
+}
+
+// A StuckGroup is a message group whose current job takes unusually long. It extends forward.StuckGroup.
+type StuckGroup struct {
+	Key, ID          string
+	Age              time.Duration
+	Returns, Waiting int
+
+	// The job is at one of these, or has come back from there. Both are unset if that connection has ended.
+	Worker *Peer // a client, or the router at the other end of an edge connection
+	Router string
+	Held   bool // the job has not come back
 }
 
 // A SlowSubscriber takes messages, but has been behind for StuckAfter.

@@ -121,14 +121,18 @@ const limitsRetries = (queue) => Boolean(queue.retrySeconds || queue.deadLetterA
 /** @param {import("../types.js").Entity} queue */
 function queueSummary(queue) {
   const retries = [`retries for ${retryPeriod(queue)}`, queue.deadLetterAddress && [", dead letters to ", linkTo("addresses", queue.deadLetterAddress)]];
-  const parts = [queue.singleActive && "single active", queue.acceptWhen === "queued" && "accepted when queued", limitsRetries(queue) && retries].filter(Boolean);
+  const parts = [
+    queue.singleActive && "single active", queue.messageGroups && "message groups", queue.acceptWhen === "queued" && "accepted when queued",
+    limitsRetries(queue) && retries,
+  ].filter(Boolean);
   return parts.length > 0 && h("small", { class: "quiet" }, parts.map((part, i) => [i > 0 && ", ", part]));
 }
 
 /** @param {import("../types.js").Entity} a */
 function workQueueCard({ workQueue: queue, distribution }) {
+  const worker = queue.singleActive ? "a single active worker" : `the ${distribution === "closest" ? "nearest" : "least busy"} worker`;
   return facts("Work queue", {
-    "Jobs go to": queue.singleActive ? "a single active worker" : `the ${distribution === "closest" ? "nearest" : "least busy"} worker`,
+    "Jobs go to": queue.messageGroups ? `${worker}, one of each message group at a time` : worker,
     "A job is accepted": queue.acceptWhen === "queued" ? "when it is queued, unless it is durable" : "when it is done",
     "Retries": `for ${retryPeriod(queue)}${limitsRetries(queue) ? "" : ", or without a limit if nobody would resend the job"}`,
     "Worker timeout": queue.unsettledTimeoutSeconds ? period(queue.unsettledTimeoutSeconds) : "none",

@@ -4,7 +4,7 @@ import { configuredBytes, duration, number } from "../words.js";
 /** @param {import("../types.js").Entity} r */
 const options = (r) => [
   r.waypoint && "waypoint", r.redeliver && "redeliver", (r.enableFallback || r.fallback) && "fallback", r.priority != null && r.priority >= 0 && `priority ${r.priority}`,
-  r.workQueue && "work queue", r.singleActive && "single active receiver",
+  r.workQueue && "work queue", r.singleActive && "single active receiver", r.messageGroups && "message groups",
   r.retrySeconds > 0 && `retry for ${duration(r.retrySeconds)}`, r.deadLetterAddress && `dead letters to ${r.deadLetterAddress}`,
   r.acceptWhen === "queued" && "accepted when queued",
   r.wholeBytes > 0 && !r.wholeBytesOmitted && `whole messages up to ${configuredBytes(r.wholeBytes)}`,

@@ -1,0 +1,61 @@
+package forward
+
+import (
+	"time"
+
+	"sluice/links"
+)
+
+// A StuckGroup is a message group whose current job takes unusually long.
+type StuckGroup struct {
+	ID      string        // the beginning of its group-id
+	Age     time.Duration // since the job has arrived at this router
+	Returns int           // how often the job has come back
+	Waiting int           // later jobs of the group at this router
+
+	// The job is at one of these, or has come back from there.
+	Worker *links.Sender // the link to a client or over an edge connection
+	Router string        // the ID of the next router
+	Held   bool          // it has not come back
+}
+
+// A job that has had its turn for long enough counts as stuck if one of these applies. Other jobs are merely long.
+const (
+	stuckFactor  = 10  // it takes this many times as long as the recent jobs of its address
+	stuckReturns = 3   // it has come back this often
+	stuckLine    = 100 // this many jobs wait for it, so that their producer may soon run out of credit
+)
+
+// StuckGroups returns the groups whose job has had its turn for at least minimum, and is stuck. The router of the job's worker
+// reports it even if no job waits there, since the group's producers may be anywhere. It takes the lock of the address.
+func (a *Address) StuckGroups(now int64, minimum time.Duration) (list []StuckGroup) {
+	la := a.lock()
+	defer la.release()
+	if !la.groups.isBusy() || len(la.dests.list) == 0 {
+		return nil
+	}
+	for _, g := range la.groups.byHash {
+		if now-g.since < int64(minimum) || g.worker == nil {
+			continue
+		}
+		atClient := g.isSent && g.worker.isClient()
+		unusual := now-g.since >= stuckFactor*la.groups.typicalTurn || g.returns >= stuckReturns || g.line.len() >= stuckLine
+		if unusual && (atClient || g.line.len() > 0) {
+			list = append(list, g.describe(now))
+		}
+	}
+	return list
+}
+
+func (g *messageGroup) describe(now int64) StuckGroup {
+	s := StuckGroup{ID: string(g.id), Age: time.Duration(now - g.arrived), Returns: int(g.returns), Waiting: g.line.len(), Held: g.isSent}
+	switch w := g.worker; {
+	case w.partner != nil:
+		s.Router = w.partner.ID
+	case w.isRemote():
+		s.Router = w.Hop().ID
+	default:
+		s.Worker = w.Link()
+	}
+	return s
+}

@@ -141,9 +141,18 @@ func (r *Receiver) publishes(first *waitingFrame, isTopic TopicTest) (topic, dur
 		return isTopic(r.info.Address, r.phase, false, slices.Contains(r.info.Capabilities, CapTopic)), durable
 	}
 	annotations := env.MessageAnnotations.Of(b)
-	if incomplete || (r.peer.Believe != BelieveNone && bytes.Contains(annotations, []byte(keyTo))) {
-		return true, durable
-	}
 	to, _, _ := messaging.PropertiesTo(env.Properties.Of(b))
-	return len(to) > 0 && isTopic(string(to), r.phase, true, JMSDestinationIn(annotations) == CapTopic), durable
+	if r.peer.Believe != BelieveNone && bytes.Contains(annotations, []byte(keyTo)) {
+		to = overridingAddress(annotations)
+		incomplete = to == nil
+	}
+	return incomplete || (len(to) > 0 && isTopic(string(to), r.phase, true, JMSDestinationIn(annotations) == CapTopic)), durable
+}
+
+// overridingAddress returns the value of keyTo in a message-annotations section, or nil if it cannot be read.
+func overridingAddress(section []byte) []byte {
+	const descriptorBytes, keyPrefixBytes = 3, 2
+	entry, _ := encoding.Lookup(section[descriptorBytes:], keyTo[keyPrefixBytes:])
+	to, _ := entry.String()
+	return to
 }

@@ -19,6 +19,7 @@ import (
 //	spread.go                  the bindings of an exchange (Spread)
 //	topic_publish.go           the subscriptions to a topic
 //	topic_publish_implicit.go  the JMS subscriptions to an address without a configured distribution
+//	topic_upstream.go          the subscriptions outside a tenant, for the jobs of its edge router
 //	fallback.go                the fallback address of an address without receivers
 //
 // A dispatcher has no lock of its own. One goroutine uses it from newDispatcher to close, under the lock of the link's
@@ -97,6 +98,7 @@ type optionalResolvers struct{ current atomic.Pointer[resolverSet] }
 type resolverSet struct {
 	spread   *Spread        // the exchange whose bindings apply to the address
 	implicit *implicitTopic // set while the address is an implicit topic
+	upstream *upstreamFeed  // set for the hidden address of an upstream subscription at an interior router
 	// backlogs is set while messages for the address wait to be published. Later messages of the same connection must not
 	// overtake them (topic_publish_backlog.go).
 	backlogs *publishBacklogs
@@ -172,6 +174,10 @@ func (p *dispatcher) publishOrAdd(a *Address, batch []*links.Delivery) {
 	}
 	if x := a.implicit(); x != nil {
 		p.publishImplicit(x, batch)
+		return
+	}
+	if x := a.resolvers.load().upstream; x != nil {
+		p.publishUpstream(a, x, batch)
 		return
 	}
 	for _, d := range batch {

@@ -27,9 +27,8 @@ func (e audience) wants(side *links.Side, makesJobs bool) bool {
 	return e.live.reaches(side) || (e.named && !makesJobs)
 }
 
-// makesAllJobs reports whether side is an edge router that knows every named subscription to which it may publish. A tenant's edge
-// router does not, since a pattern outside the tenant may match its topics.
-func makesAllJobs(side *links.Side) bool { return side != nil && side.MakesJobs && side.Tenant == "" }
+// makesAllJobs reports whether side is an edge router that knows every named subscription to which it may publish.
+func makesAllJobs(side *links.Side) bool { return side != nil && side.MakesJobs }
 
 // publishesAtEdge reports whether r comes from an edge router at which its address is a configured topic, and that makes all jobs.
 func publishesAtEdge(r *links.Receiver) bool {

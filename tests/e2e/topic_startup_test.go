@@ -269,3 +269,26 @@ func TestStartup_OnlyTopicsWait(t *testing.T) {
 		earlyMessage{to: "news"}.wantWait(t, r, 9800*time.Millisecond)
 	})(t)
 }
+
+// An edge router that does not make the jobs leaves them to its interior router, which knows only some of the subscriptions yet.
+func TestStartup_EdgeMessageWaitsAtInterior(t *testing.T) {
+	for name, target := range map[string]string{"topic": "t/a", "anonymous": ""} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			n := newStartupNet(t)
+			in := logNumbers(n.session(n.Router("A")), "$share/s/t/a", plainReceiver)
+			edge := n.restart("C").DialEdge()
+			edge.Handshake(peer.Open("old"))
+			edge.BeginSession(0, peer.Begin())
+			edge.Attach(peer.Sending("out", 0, target))
+			edge.Until("the link has credit", "flow handle=0")
+			m := rawclient.To("t/a")
+			if target == "" {
+				m = rawclient.To("elsewhere")
+				m.MessageAnnotations = encoding.Map{{Key: amqp.Symbol("x-opt-qd.to"), Value: "t/a"}}
+			}
+			edge.Write(peer.With(peer.Transfer(0, 0), rawclient.Numbered(m, 20, 1)))
+			wait(5)
+			in.want(t, "the worker", 1)
+		}))
+	}
+}

@@ -126,10 +126,21 @@ func (l *lastingRun) canLearn(id string) bool {
 	})
 }
 
-// viaInterior reports whether the publisher's edge router cannot know s, because it has logged in to a tenant and s is outside
-// that. Its interior router makes the jobs then.
+// viaInterior reports whether the publisher's edge router has logged in to a tenant, and s is outside that. The edge router then
+// makes the jobs of an upstream subscription, and its interior router those of s.
 func (l *lastingRun) viaInterior(s *service, from *sender) bool {
 	return s.tenant == "" && l.logins[from.conn.router.ID] == acmeLogin
+}
+
+// isDeclaredFor reports whether the publisher's router declares s, or its upstream subscription.
+func (l *lastingRun) isDeclaredFor(s *service, from *sender) bool {
+	return s.kind == declaredService && (!l.viaInterior(s, from) || from.conn.router.ID == declaresUpstream)
+}
+
+// outlastsUpstream reports whether the episode has a cut in which the publisher's edge router may abandon the upstream subscription of s.
+func (l *lastingRun) outlastsUpstream(s *service, msg *message) bool {
+	isLongCut := s.mayBeOverdue && l.faulty
+	return isLongCut && l.viaInterior(s, msg.sender) && !l.isDeclaredFor(s, msg.sender) && (s.isDurable() || s.kind == declaredService)
 }
 
 // unknown returns why the publisher's router may not have known of s when it got the event, or "".
@@ -142,9 +153,7 @@ func (l *lastingRun) unknown(s *service, msg *message) string {
 		if l.disruptedBetween(l.beganAt, time.Now(), r.ID, s.workers[0].conn.router.ID) {
 			return "live subscribers miss events in a fault"
 		}
-	case l.viaInterior(s, msg.sender) && l.disruptedBetween(l.beganAt, time.Now(), r.ID):
-		return "a tenant's edge router knows no subscription outside its tenant"
-	case s.kind == declaredService:
+	case l.isDeclaredFor(s, msg.sender):
 	case l.blind[r]:
 		return "a router that restarts with no neighbour forgets"
 	case restarted && !msg.durable && (!dials || l.hasCut):
@@ -198,6 +207,8 @@ func (l *lastingRun) owed(s *service, msg *message) (debt, string) {
 		return owesNothing, "a pre-settled event may not have entered a router that stops"
 	case stop != nil && stop.crashed && kept:
 		return owesNothing, "a crash loses what its router has kept"
+	case l.outlastsUpstream(s, msg) && msg.sentAt.Sub(l.beganAt) > lastingKeep:
+		return owesNothing, "the upstream subscription may have ended before the event"
 	case ended && (s.kind == liveService || anyCrash || l.flooded || l.afterStream(msg) || s.endedAt.Sub(msg.sentAt) < time.Second):
 		return owesNothing, "the subscription may have ended before the event"
 	case settled && s.isMerelyShared() && absent:
@@ -208,6 +219,8 @@ func (l *lastingRun) owed(s *service, msg *message) (debt, string) {
 	switch {
 	case ended:
 		return owesCount, "the subscription has ended"
+	case l.outlastsUpstream(s, msg):
+		return owesCount, "the upstream subscription has ended"
 	case l.poison == s && msg == l.poisoned:
 		return owesCount, "its workers have failed the event"
 	case l.isStreamed(msg) && (absent || s.times(msg) > 0):
@@ -273,7 +286,7 @@ func (l *lastingRun) checkService(s *service) {
 	}
 	switch counted := l.countedLosses(s) - s.countedFirst; {
 	case s.kind == liveService:
-	case counted < least:
+	case counted+l.upstreamLosses(s)-s.upstreamFirst < least:
 		l.violation("every loss is counted", "%v missed at least %d events, first %s, but %d are counted", s, least, l.describeEvent(first), counted)
 	case counted > most && (!s.unevaluated || counted > most+unselected):
 		l.violation("only losses are counted", "%v missed at most %d events, but %d are counted", s, most, counted)
@@ -308,10 +321,28 @@ func (l *lastingRun) countedLosses(s *service) (n uint64) {
 	return n
 }
 
+// upstreamLosses returns how many events the edge routers of the tenant have counted for the upstream subscription that represents s.
+// That subscription has no selector, and may represent others too.
+func (l *lastingRun) upstreamLosses(s *service) (n uint64) {
+	pattern, outside := strings.CutPrefix(s.pattern, acme)
+	for _, r := range l.routers {
+		for _, loss := range r.Inside().Shared.Table.Topics.RecentLosses() {
+			if spec, _ := hidden.ParseKey(loss.Key); outside && spec.IsUpstream() && spec.Address == pattern {
+				s.countedUpstream[lossAt{r, loss.Key}] = loss.Count
+			}
+		}
+	}
+	for _, count := range s.countedUpstream {
+		n += count
+	}
+	return n
+}
+
 // checkOutcome checks what a publisher has heard, and when.
 func (l *lastingRun) checkOutcome(msg *message) {
 	var isOwed, mayWait, mayAbandon, mayFail bool
 	for _, s := range l.services {
+		mayAbandon = mayAbandon || s.matchesTopic(msg) && l.outlastsUpstream(s, msg) // which has no selector
 		if !s.matches(msg) {
 			continue
 		}

@@ -22,6 +22,9 @@ const (
 
 	acme = acmeLogin + "/"
 
+	// declaresUpstream is the edge router that, in the tenant, declares the upstream subscriptions of the declared ones.
+	declaresUpstream = "V"
+
 	// lastingKeep is keepSubscriptionSeconds. It exceeds every absence that an episode does not prolong on purpose.
 	lastingKeep = 90 * time.Second
 	// declaredRetry is the retrySeconds of declared subscriptions.
@@ -70,6 +73,8 @@ type service struct {
 	// unevaluated says that a router has dropped events before it knew the selector, and counts them as possible losses.
 	unevaluated bool
 	counted     map[lossAt]uint64 // its losses according to the routers
+	// countedUpstream has the losses of its upstream subscription.
+	countedUpstream map[lossAt]uint64
 
 	serviceEpisode
 }
@@ -139,6 +144,7 @@ func (l *lastingRun) drawService(name string) *service {
 	s := &service{
 		name: name, kind: pick(l.rng, serviceKinds), pattern: pick(l.rng, l.topics), colour: pick(l.rng, []string{"", "", "red", "blue"}),
 		size: 1, ever: map[*worker]bool{}, failing: map[*message]int{}, counted: map[lossAt]uint64{},
+		countedUpstream: map[lossAt]uint64{},
 	}
 	if s.pattern != bulletin && l.oneIn(2) {
 		s.pattern = "events/#"
@@ -194,6 +200,12 @@ func (l *lastingRun) options(id string) bubble.Options {
 		add(func(a *config.Address) { a.Prefix, a.WorkQueue = tenant+failedEvents, true })
 	}
 	for _, s := range l.services {
+		if pattern, outside := strings.CutPrefix(s.pattern, acme); outside && inTenant && id == declaresUpstream && s.kind == declaredService {
+			pattern = "$share/$upstream/" + pattern
+			if !slices.ContainsFunc(o.Addresses, func(a config.Address) bool { return a.Pattern == pattern }) {
+				add(func(a *config.Address) { a.Pattern, a.WorkQueue = pattern, true })
+			}
+		}
 		if s.kind != declaredService || !slices.Contains(l.routersOf(s.tenant), id) {
 			continue
 		}

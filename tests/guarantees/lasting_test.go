@@ -101,11 +101,12 @@ type serviceEpisode struct {
 	// resumedAt is when every router knows the subscription again, if the test knows that.
 	resumedAt time.Time
 	// abandonedAt is when its time is over, if the test knows that.
-	abandonedAt  time.Time
-	mayBeOverdue bool // it has been absent for lastingKeep
-	failsOnce    bool // its workers fail the next event once
-	receipts     []*message
-	countedFirst uint64
+	abandonedAt   time.Time
+	mayBeOverdue  bool // it has been absent for lastingKeep
+	failsOnce     bool // its workers fail the next event once
+	receipts      []*message
+	countedFirst  uint64
+	upstreamFirst uint64 // the same for its upstream subscription
 }
 
 func newLastingRun(t *testing.T, seed int, total coverage) *lastingRun {
@@ -149,7 +150,7 @@ func (l *lastingRun) execute() {
 func (l *lastingRun) runEpisode() {
 	l.episode = episode{first: len(l.messages), beganAt: time.Now(), blind: map[*bubble.Router]bool{}}
 	for _, s := range l.services {
-		s.serviceEpisode = serviceEpisode{countedFirst: l.countedLosses(s)}
+		s.serviceEpisode = serviceEpisode{countedFirst: l.countedLosses(s), upstreamFirst: l.upstreamLosses(s)}
 	}
 	l.logf("a new episode begins with message %d", l.first+1)
 	switch s := pick(l.rng, l.services); l.rng.IntN(18) {

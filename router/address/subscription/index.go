@@ -19,7 +19,7 @@ type entry[V any] struct {
 	value V
 }
 
-// Find returns the value that was added for a Spec with the same Tenant, Address and Implicit as s.
+// Find returns the value that was added for a Spec with the same Topics as s.
 func (x *Index[V]) Find(s *Spec) (value V, found bool) {
 	list := x.exact[s.Source()]
 	if IsPattern(s.Address) {
@@ -27,7 +27,7 @@ func (x *Index[V]) Find(s *Spec) (value V, found bool) {
 		list, _ = x.patterns.Get(p)
 	}
 	for _, e := range list {
-		if e.spec.Tenant == s.Tenant && e.spec.Address == s.Address && e.spec.Implicit == s.Implicit {
+		if e.spec.Topics() == s.Topics() {
 			return e.value, true
 		}
 	}

@@ -56,12 +56,21 @@ func checkPattern(pattern string) *amqp.Error {
 	}
 }
 
-// Matches reports whether the subscription gets the messages of a topic. A wildcard at the start
-// does not match $, and none matches the addresses that routers make, which begin with _.
+// matchesFirst reports whether a topic that begins with c can match. A wildcard at the start does not match $, and none matches
+// the addresses that routers make, which begin with _. The pattern of an upstream subscription is the end of a longer one.
+func (s *Spec) matchesFirst(c byte) bool {
+	return ((c != '_' || !IsPattern(s.Address)) && (c != '$' || s.Address[0] == '$')) || s.IsUpstream()
+}
+
+func matchesWord(want, word string) bool {
+	return want == word || (want == address.AnyToken && word != "")
+}
+
+// Matches reports whether the subscription gets the messages of a topic.
 func (s *Spec) Matches(topic string) bool {
 	pattern := s.Address
 	topic, ok := strings.CutPrefix(topic, s.Tenant)
-	if !ok || topic == "" || (topic[0] == '_' && IsPattern(pattern)) || (topic[0] == '$' && pattern[0] != '$') {
+	if !ok || topic == "" || !s.matchesFirst(topic[0]) {
 		return false
 	}
 	for pattern != address.AnyTokens {
@@ -69,7 +78,7 @@ func (s *Spec) Matches(topic string) bool {
 		want, pattern = cutWord(pattern)
 		word, topic = cutWord(topic)
 		switch {
-		case want != word && (want != address.AnyToken || word == ""):
+		case !matchesWord(want, word):
 			return false
 		case topic == "":
 			return pattern == "" || pattern[1:] == address.AnyTokens

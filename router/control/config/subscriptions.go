@@ -40,6 +40,10 @@ func (a *Address) Declaration() (*Declaration, error) {
 		return nil, errors.New("clientId has a zero byte; remove it")
 	}
 	s.Container = a.ClientID
+	s.DeclareUpstream()
+	if s.IsUpstream() && s.Tenant+a.ClientID+a.Selector != "" {
+		return nil, errors.New("an upstream subscription has no tenant, clientId or selector; write only pattern: $share/$upstream/TOPIC")
+	}
 	f, err := filter.ParseSelector(a.Selector)
 	if err != nil {
 		return nil, fmt.Errorf("selector: %s", err.AMQP().Description)
@@ -81,6 +85,12 @@ func (b *builder) checkDeclaredTopics() {
 		d, _ := c.Addresses[i].Declaration()
 		if d == nil {
 			continue
+		}
+		if d.Spec.IsUpstream() {
+			if c.Router.Mode != EdgeMode && !b.part {
+				b.mistake(c.Addresses[i].Pos, "only a tenant's edge router can declare %s; remove the section", quoted(d.Spec.Public()))
+			}
+			continue // its pattern may cover more than this router's topics
 		}
 		if sections == nil {
 			sections = c.addressTree()

@@ -17,6 +17,8 @@ func TestDeclarationsAreChecked(t *testing.T) {
 		`pattern: "$share/billing"`:                                                       "$share/NAME/TOPIC",
 		`pattern: "$share/billing/events/#", selector: "colour ="`:                        "selector:",
 		`pattern: "$share/billing/events/#", distribution: closest`:                       "always balanced",
+		`pattern: "$share/$upstream/events/#"`:                                            "only a tenant's edge router",
+		`pattern: "$share/$upstream/events/#", clientId: store`:                           "has no tenant, clientId or selector",
 		`prefix: other, clientId: store`:                                                  "applies only to a declared subscription",
 	} {
 		got := mistakesOf("a.yaml", "address:\n- {prefix: events, distribution: topic}\n- {prefix: jobs, workQueue: true}\n- {"+section+"}\n")

@@ -54,7 +54,7 @@ func (r *Rules) topicOf(s *subscription.Spec) (t forward.Treatment, serves bool)
 	if s.Implicit {
 		return t, t.Default && !t.Topic
 	}
-	return t, t.Topic
+	return t, t.Topic || (s.IsUpstream() && subscription.IsPattern(s.Address)) // such a pattern may cover more than the topics
 }
 
 // ofSubscription is the treatment of the hidden address with this name. It has the settings of its declaration, or else the limits of

@@ -101,6 +101,9 @@ func withResolvedNode(p access.Principal, a *frames.Attach) *frames.Attach {
 
 // decideSubscription decides whether p may receive from every address that a valid subscription can match.
 func decideSubscription(p access.Principal, s *subscription.Spec) access.Verdict {
+	if s.IsUpstream() {
+		return access.Verdict{Err: amqp.Errorf(amqp.CondUnauthorizedAccess, "an upstream subscription cannot have receivers")}
+	}
 	action := access.Subscribe
 	if s.Share != "" && !s.OwnedBy(p.User) {
 		action = access.SubscribeShared

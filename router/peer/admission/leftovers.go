@@ -50,7 +50,7 @@ func (rt *Router) makeQueue(name address.Address, user leftover.Account) (*forwa
 // heirQueue implements forward.Anonymous.HeirQueue. The queues that it creates are bounded by memory, and charged to no user.
 func (rt *Router) heirQueue(to []byte, phase byte) *forward.Address {
 	if isHidden(to) {
-		if a, _ := rt.lookup(to, phase); a != nil && a.Lasting().Exists {
+		if a, _ := rt.lookup(to, phase); a != nil && (a.Lasting().Exists || a.IsUpstreamFeed()) {
 			return a
 		}
 		return nil

@@ -50,5 +50,10 @@ func (t *pathFinder) jobFromEdge(s *trace.Step, p passage) {
 		return
 	}
 	p.from.Side = side
-	t.address(s, t.Shared.Table.Preview(t.name(p), true), p)
+	a := t.Shared.Table.Preview(t.name(p), true)
+	if a.IsUpstreamFeed() {
+		s.Set(trace.Unknown, "it goes to subscriptions outside the tenant, which the tenant cannot trace")
+		return
+	}
+	t.address(s, a, p)
 }

@@ -1,0 +1,85 @@
+package forward
+
+import (
+	"sluice/amqp/messaging"
+	"sluice/links"
+	"sluice/router/address/subscription"
+)
+
+// A tenant's edge router makes the jobs of an upstream subscription (package subscription) as it does for any named one. At its
+// interior router, the hidden address of that subscription has no receivers and keeps nothing. It publishes each job to the named
+// subscriptions that the upstream subscription represents, and their combined outcome is that of the job.
+
+// An upstreamFeed is the resolver of such an address. It is constant.
+type upstreamFeed struct {
+	*Topics
+	spec subscription.Spec
+}
+
+// adoptUpstream makes a new address of an interior router the hidden address of an upstream subscription.
+func (t *Topics) adoptUpstream(a *Address, spec subscription.Spec) {
+	la := a.lock()
+	defer la.release()
+	a.resolvers.store(resolverSet{upstream: &upstreamFeed{t, spec}})
+	la.receiversGone(nil)
+}
+
+// IsUpstreamFeed reports whether the address publishes the jobs of an upstream subscription. It needs no lock.
+func (a *Address) IsUpstreamFeed() bool { return a.resolvers.load().upstream != nil }
+
+// publishUpstream publishes the jobs that an edge router has sent to a. The connection's guard has checked their topics.
+func (p *dispatcher) publishUpstream(a *Address, x *upstreamFeed, batch []*links.Delivery) {
+	la := a.lock()
+	p.unmeter(la, batch)
+	la.unlock(p.r.Conn())
+	for _, d := range links.Singly(batch) {
+		topic := x.spec.Address
+		if subscription.IsPattern(topic) {
+			topic = d.Topic()
+		}
+		p.matchRepresented(x, x.spec.Tenant+topic)
+		if d.Upload().Active() {
+			x.setStallTimeout(d.Upload(), p.name)
+		}
+		if d.Job().IsHandedOver() {
+			p.publishHandedOver(d)
+		} else {
+			p.publishOne(a, d, d.ClaimsTopic(), len(p.filtered) > 0)
+		}
+	}
+}
+
+// matchRepresented resets p, and fills it with the subscriptions to the named topic that x represents. It takes Topics.mu.
+func (p *publication) matchRepresented(x *upstreamFeed, name string) {
+	p.begin(name, nil)
+	implicit := !x.isConfigured(name)
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	p.groups = x.matching(p.groups[:0], name, implicit)
+	for _, g := range p.groups {
+		if up, ok := g.spec.Upstream(x.spec.Tenant); ok && up == x.spec {
+			p.addShared(g)
+		}
+	}
+}
+
+// publishHandedOver publishes a job that the edge router hands over. That router takes every outcome but accepted for a refusal.
+// Each subscription gets a branch at once, because it cannot accept a share.
+func (p *dispatcher) publishHandedOver(d *links.Delivery) {
+	if len(p.plain)+len(p.filtered) == 0 {
+		p.r.Drop(d, messaging.Released)
+		return
+	}
+	to, _, _ := p.choose(d)
+	if len(to) == 0 {
+		p.r.Drop(d, messaging.Accepted)
+		return
+	}
+	d.DropTopicClaim()
+	fork(d, len(to), mayWait)
+	p.redirect(d, to[0])
+	p.flushPublishedBatch()
+	for _, s := range to {
+		p.addMatched(s, s.own(d.NextBranch(p.r.Conn())))
+	}
+}

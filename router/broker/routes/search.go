@@ -171,7 +171,7 @@ func (s *search) failure() *amqp.Error {
 	case s.outage == nil && s.denied != nil && !s.asked:
 		return s.denied
 	case s.outage == nil:
-		return amqp.Errorf(amqp.CondNotFound, "no broker has the durable subscription %.256q", name)
+		return amqp.Errorf(amqp.CondNotFound, "there is no durable subscription %.256q", name)
 	case s.asked:
 		return amqp.Errorf(amqp.CondPreconditionFailed, "the connected brokers have no durable subscription %.256q, but another might: %s", name, s.outage.Description)
 	}

@@ -27,7 +27,7 @@ func (l *answerLog) answer(_ transport.Link, _ *frames.Attach, err *amqp.Error) 
 func TestSearchCombinesTheAnswersOfBrokers(t *testing.T) {
 	missing, lost := amqp.Errorf(amqp.CondNotFound, "no queue"), amqp.Errorf(relay.CondLost, "away")
 	locked, denied := amqp.Errorf(amqp.CondResourceLocked, "in use"), amqp.Errorf(amqp.CondUnauthorizedAccess, "denied")
-	const notFound = `amqp:not-found: no broker has the durable subscription "news"`
+	const notFound = `amqp:not-found: there is no durable subscription "news"`
 	for name, c := range map[string]struct {
 		answers []*amqp.Error
 		denied  *amqp.Error

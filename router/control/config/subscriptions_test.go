@@ -19,6 +19,7 @@ func TestDeclarationsAreChecked(t *testing.T) {
 		`pattern: "$share/billing/events/#", distribution: closest`:                       "always balanced",
 		`pattern: "$share/$upstream/events/#"`:                                            "only a tenant's edge router",
 		`pattern: "$share/$upstream/events/#", clientId: store`:                           "has no tenant, clientId or selector",
+		`prefix: news, distribution: topic, deadLetterAddress: jobs`:                      "declare a subscription",
 		`prefix: other, clientId: store`:                                                  "applies only to a declared subscription",
 	} {
 		got := mistakesOf("a.yaml", "address:\n- {prefix: events, distribution: topic}\n- {prefix: jobs, workQueue: true}\n- {"+section+"}\n")

@@ -26,6 +26,7 @@ const (
 type message struct {
 	to, replyTo string
 	size        int // of the body; 0 picks one of bodySizes
+	groups      int // the number of message groups; 0 for none
 	stamp
 }
 
@@ -93,6 +94,9 @@ func (m *message) appendAMQP(b []byte) []byte {
 	properties := messaging.Properties{
 		MessageID: m.id(), To: m.to, HasTo: true, ReplyTo: m.replyTo, ContentType: "application/json",
 		CreationTime: time.Now().UnixMilli(), HasCreationTime: true,
+	}
+	if m.groups > 0 {
+		properties.GroupID = "parcel-" + strconv.FormatUint(m.sequence%uint64(m.groups), 10)
 	}
 	b = properties.Append(b)
 

@@ -112,7 +112,7 @@ func (s *server) supports(w workload) bool {
 	if w.procs > 0 {
 		return s.kind == sluiceServer || s.kind == natsServer
 	}
-	if w.workQueue {
+	if w.workQueue && s.kind != externalServer {
 		return s.kind == sluiceServer && s.name != baselineName // a release may not have the setting
 	}
 	if w.topology == linkRoute {
@@ -141,6 +141,7 @@ type deployment struct {
 	dir             string
 	topics          bool   // its configuration has a topic section, which only sluice knows
 	workQueue       bool   // its configuration has a work queue section, which only sluice knows
+	groups          bool   // that section has messageGroups
 	largeFrames     bool   // its listeners for clients accept frames of 64 KiB
 	gomaxprocs      int    // 0 to inherit it
 	ingress, egress string // where senders and receivers connect
@@ -194,7 +195,7 @@ func (d *deployment) startNodes(ctx context.Context, parent string, top topology
 	if err != nil {
 		return err
 	}
-	n := node{topology: top, topics: d.topics, workQueue: d.workQueue, largeFrames: d.largeFrames, dir: d.dir, port: ports[0], meshPort: ports[1]}
+	n := node{topology: top, topics: d.topics, workQueue: d.workQueue, groups: d.groups, largeFrames: d.largeFrames, dir: d.dir, port: ports[0], meshPort: ports[1]}
 	if top == singleTLS {
 		if d.tls, err = writeCertificate(n.certFile(), n.keyFile()); err != nil {
 			return err

@@ -22,6 +22,7 @@ type node struct {
 	topology    topology
 	topics      bool
 	workQueue   bool
+	groups      bool
 	largeFrames bool
 	dir         string
 	port        int   // for clients
@@ -72,7 +73,11 @@ func (n *node) routerConfig() string {
 		mode, endpoints = "interior", endpoint("listener", n.meshPort, "role: inter-router")+endpoints
 	}
 	if n.workQueue {
-		endpoints += entity("address", "prefix: bench"+filepath.Base(n.dir), "workQueue: yes")
+		setting := "workQueue: yes"
+		if n.groups {
+			setting = "messageGroups: yes"
+		}
+		endpoints += entity("address", "prefix: bench"+filepath.Base(n.dir), setting)
 	}
 	if n.topics {
 		endpoints += entity("address", "prefix: topic", "distribution: topic")

@@ -52,6 +52,9 @@ func newTraffic(ctx context.Context, w workload, d *deployment) *traffic {
 	if w.library {
 		t.inFlight = make(chan struct{}, libraryWindow)
 	}
+	if w.lockstep {
+		t.inFlight = make(chan struct{}, 1)
+	}
 	t.ctx, t.cancel = context.WithCancel(ctx)
 	return t
 }
@@ -203,7 +206,7 @@ func (t *traffic) probe() {
 		for i := first; i < max(t.addresses, t.senders); i++ {
 			p, a := t.producers[i%t.senders], i%t.addresses
 			p.awaitCredit()
-			p.send(message{t.targets[a], p.replyTo, t.size, stamp{address: a}})
+			p.send(message{t.targets[a], p.replyTo, t.size, 0, stamp{address: a}})
 			p.flush()
 		}
 		time.Sleep(attachLag)
@@ -243,7 +246,7 @@ func (t *traffic) sendNext(p *producer) {
 }
 
 func (t *traffic) sendTo(p *producer, a int) {
-	p.send(message{t.targets[a], p.replyTo, t.size, stamp{uint64(t.sent.Add(1)), t.now(), a}})
+	p.send(message{t.targets[a], p.replyTo, t.size, t.groups, stamp{uint64(t.sent.Add(1)), t.now(), a}})
 }
 
 // generate sends for the given time.

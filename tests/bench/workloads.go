@@ -38,6 +38,8 @@ type workload struct {
 	addresses          int     // with more than one, senders use anonymous links
 	pairs              bool    // each sender has its own address, and needs no anonymous link
 	workQueue          bool    // the addresses are work queues
+	groups             int     // the messages take turns in this many message groups; 0 for none
+	lockstep           bool    // one message is in flight, as with a single group
 	library            bool    // the AMQP clients use go-amqp, and the listeners have the frame size of a new installation
 	limit              bool    // the floor runs the workload too, which shows the rate that the clients allow
 	procs              int     // GOMAXPROCS of the servers, if it differs from that of the run
@@ -71,6 +73,12 @@ func workloads(divide int) []workload {
 		{name: "fleet of 100,000, first messages", pattern: commands, topology: twoNodes, addresses: 100_000, receivers: 100, batch: 64},
 		{name: "work queue", workQueue: true},
 		{name: "work queue, batched", workQueue: true, batch: 64},
+		{name: "work queue, one job at a time", workQueue: true, lockstep: true},
+		{name: "work queue, two routers", workQueue: true, topology: twoNodes, batch: 64},
+		{name: "1 message group", workQueue: true, groups: 1, batch: 64},
+		{name: "100 message groups", workQueue: true, groups: 100, batch: 64},
+		{name: "100,000 message groups", workQueue: true, groups: 100_000, batch: 64},
+		{name: "100 message groups, two routers", workQueue: true, topology: twoNodes, groups: 100, batch: 64},
 		{name: "link route", topology: linkRoute},
 		{name: "link route, batched", topology: linkRoute, batch: 64},
 		{name: "wildcard, 1 of 10", addresses: 100, batch: 64, subscriptions: subscriptions{wildcard: true, unmatched: 9}},
@@ -177,7 +185,7 @@ func (b *bench) measureWorkload(ctx context.Context, w workload, servers []serve
 		if !s.supports(w) {
 			continue
 		}
-		d := &deployment{server: s, topics: w.usesTopics(), workQueue: w.workQueue, largeFrames: w.library, gomaxprocs: w.procs}
+		d := &deployment{server: s, topics: w.usesTopics(), workQueue: w.workQueue, groups: w.groups > 0, largeFrames: w.library, gomaxprocs: w.procs}
 		defer d.stop()
 		results[i].err = d.start(ctx, b.dir, w.topology, w.wan)
 		loads[i] = newTraffic(ctx, w, d)

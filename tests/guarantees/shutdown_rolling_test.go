@@ -74,10 +74,10 @@ type rollout struct {
 
 	groupRNG     *rand.Rand  // separate, so that the groups change no other draw of a seed
 	groupWorkers []*resident // of the queue with message groups
+	passed       []*message  // see watchGroups
 
 	accepted  []*message // jobs that must be done or become dead letters
 	overtaken bool       // a router has warned of the order
-	setAside  bool       // a router has made dead letters of jobs in groups
 	load      rollingLoad
 }
 
@@ -183,12 +183,22 @@ func (o *rollout) submitGroups(at site) {
 	s.close()
 }
 
-// watchGroups checks the order of the jobs that w gets. A stopping router may make a job a dead letter, and a sole one may lose it.
+// watchGroups notes the jobs that a later job of their group has passed on its way to w.
 func (o *rollout) watchGroups(w *worker) {
 	o.watchGroupOrder(w, func(job *message) bool {
-		mayBeDeadLetter := o.residents[dead] != nil && o.setAside
-		return mayBeDeadLetter || !slices.Contains(o.accepted, job)
+		o.passed = append(o.passed, job)
+		return true
 	})
+}
+
+// checkGroups checks that a job was passed only if a stopping router has made it a dead letter, or has lost it for lack of a neighbour.
+func (o *rollout) checkGroups() {
+	for _, job := range o.passed {
+		isDeadLetter := slices.ContainsFunc(job.receivers, func(w *worker) bool { return w.source.Address == dead })
+		if !isDeadLetter && !isUnfinished(job) {
+			o.Errorf("%v was overtaken in its group", job)
+		}
+	}
 }
 
 func (o *rollout) attachResident(r *resident) {
@@ -333,7 +343,6 @@ func (o *rollout) checkLog(id string) {
 	for _, line := range o.mesh.Router(id).Inside().Logs.Recent(100) {
 		ofGroups := strings.Contains(line.Text, parcels)
 		o.overtaken = o.overtaken || (strings.Contains(line.Text, "can overtake") && !ofGroups)
-		o.setAside = o.setAside || (strings.Contains(line.Text, "set aside") && ofGroups)
 		if strings.Contains(line.Text, "jobs are lost") && !alone {
 			o.Errorf("%s: %s", id, line.Text)
 		}
@@ -359,6 +368,7 @@ func (o *rollout) checkJobs() {
 	if len(lost) > 0 {
 		o.Errorf("%d of %d jobs are lost, the first is %v", len(lost), len(o.accepted), lost[0])
 	}
+	o.checkGroups()
 	repeated := slices.DeleteFunc(slices.Clone(o.accepted), func(m *message) bool { return acceptances(m) < 2 })
 	o.Logf("%d jobs were accepted, and %d done more than once", len(o.accepted), len(repeated))
 	readers := []*worker{outsider}

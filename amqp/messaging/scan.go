@@ -257,34 +257,19 @@ func PropertiesReplyTo(section []byte) (string, error) {
 // PropertiesSubject returns the subject of an encoded properties section, which is borrowed;
 // empty if there is none, or if it cannot be read.
 func PropertiesSubject(section []byte) []byte {
-	const position = 3 // after message-id, user-id and to
-	return stringProperty(section, position)
-}
-
-// PropertiesGroupID is like PropertiesSubject, for the group-id.
-func PropertiesGroupID(section []byte) []byte {
-	const position = 10 // §3.2.4
-	return stringProperty(section, position)
-}
-
-// stringProperty borrows the string at a position of an encoded properties section, which may be nil.
-func stringProperty(section []byte, position int) []byte {
-	if section == nil {
-		return nil
-	}
 	d := encoding.NewDecoder(section)
 	f, err := decodeTerminus(&d, "properties", encoding.DescProperties, propertiesFields)
 	if err != nil {
 		return nil
 	}
-	for range position {
+	for range 3 { // message-id, user-id, to
 		if d, ok := f.Next(); ok && d.Skip() != nil {
 			return nil
 		}
 	}
 	if d, has := f.Next(); has {
-		if text, err := d.String(); err == nil {
-			return text
+		if subject, err := d.String(); err == nil {
+			return subject
 		}
 	}
 	return nil

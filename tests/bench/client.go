@@ -27,6 +27,7 @@ type clientOptions struct {
 	rabbitMQ   bool
 	competing  bool // receivers of one address share its messages
 	durable    bool // each receiving link is a durable subscription
+	prefetch   int  // the credit of a receiving link; 0 for receiverCredit
 	responder  bool // onMessage needs replyTo
 	// edgeID, if set, makes the connection the uplink of an edge router with that id.
 	edgeID string

@@ -52,9 +52,6 @@ func newTraffic(ctx context.Context, w workload, d *deployment) *traffic {
 	if w.library {
 		t.inFlight = make(chan struct{}, libraryWindow)
 	}
-	if w.lockstep {
-		t.inFlight = make(chan struct{}, 1)
-	}
 	t.ctx, t.cancel = context.WithCancel(ctx)
 	return t
 }
@@ -132,6 +129,7 @@ func (t *traffic) connectReceiver(i int, sources []string) error {
 	c, err := t.dial(t.deployment.egress, clientOptions{
 		tenant:     tenant,
 		durable:    t.durable,
+		prefetch:   t.prefetch,
 		readBuffer: max(min(4*readSize/t.receivers, readSize), smallRead, 2*t.size),
 		competing:  t.pattern != fanOut && !t.wildcard && t.receivers > t.addresses,
 		responder:  t.pattern == requestReply,

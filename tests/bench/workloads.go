@@ -39,7 +39,7 @@ type workload struct {
 	pairs              bool    // each sender has its own address, and needs no anonymous link
 	workQueue          bool    // the addresses are work queues
 	groups             int     // the messages take turns in this many message groups; 0 for none
-	lockstep           bool    // one message is in flight, as with a single group
+	prefetch           int     // the credit of each receiver; 0 for receiverCredit
 	library            bool    // the AMQP clients use go-amqp, and the listeners have the frame size of a new installation
 	limit              bool    // the floor runs the workload too, which shows the rate that the clients allow
 	procs              int     // GOMAXPROCS of the servers, if it differs from that of the run
@@ -73,7 +73,8 @@ func workloads(divide int) []workload {
 		{name: "fleet of 100,000, first messages", pattern: commands, topology: twoNodes, addresses: 100_000, receivers: 100, batch: 64},
 		{name: "work queue", workQueue: true},
 		{name: "work queue, batched", workQueue: true, batch: 64},
-		{name: "work queue, one job at a time", workQueue: true, lockstep: true},
+		{name: "work queue, prefetch 1", workQueue: true, batch: 64, prefetch: 1},
+		{name: "work queue, prefetch 100", workQueue: true, batch: 64, prefetch: 100},
 		{name: "work queue, two routers", workQueue: true, topology: twoNodes, batch: 64},
 		{name: "1 message group", workQueue: true, groups: 1, batch: 64},
 		{name: "100 message groups", workQueue: true, groups: 100, batch: 64},

@@ -51,6 +51,8 @@ func TestProblems_DriftOfOtherSettings(t *testing.T) {
 		{"vhost", base + vhost("w", "g", ""), base, false, `vhost "w" exists at router A, but not at router B`},
 		{"users", base, enabled + vhost("v", "g", "users: ann"), false, `group "g" of vhost "v" differs between router A and router B in users`},
 		{"right", base, enabled + vhost("v", "g", "users: bob, ann\nallowTap: yes"), false, `allowTap of group "g" of vhost "v" is no at router A, but yes`},
+		{"rate", base, enabled + vhost("v", "g", "users: bob, ann\nmaxMessagesPerSecond: 50"), false, `maxMessagesPerSecond of group "g" of vhost "v"`},
+		{"user-id", base, enabled + vhost("v", "g", "users: bob, ann\nrequireUserId: yes"), false, `requireUserId of group "g" of vhost "v"`},
 		{"size of the router", base, strings.Replace(base, "yes\n", "yes\nmaxConnections: 9\n", 1), false, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -405,3 +405,15 @@ func TestRateLimit_IsVisible(t *testing.T) {
 		}
 	})
 }
+
+// Requests to a broker's transaction coordinator are not messages of the user.
+func TestRateLimit_SparesARoutedCoordinator(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newRateBed(t, 1)
+		attach := peer.Sending("control", 0, "")
+		attach.Target = messaging.TargetField{Coordinator: new(messaging.Coordinator)}
+		l := route(b.r, b.broker, attach)
+		l.says(peer.Flow(0, 0, 10))
+		l.client.Until("", "flow link-credit=10")
+	})
+}

@@ -49,10 +49,10 @@ func (c *congestion) every(interval time.Duration, f func()) {
 	}()
 }
 
-// consume takes 20 messages a second.
+// consume takes 100 messages a second.
 func (c *congestion) consume(source string) {
 	in := c.session(c.last).MustReceiver(source, rawclient.ReceiverOptions{})
-	c.every(500*time.Millisecond, func() { in.AddCredit(10) })
+	c.every(500*time.Millisecond, func() { in.AddCredit(50) })
 	wait(3)
 }
 

@@ -52,7 +52,7 @@ func (r *Receiver) checkUser(f *frame) *amqp.Error {
 	if err == nil && searching {
 		id, err = r.findUserID(f)
 	}
-	if err == nil && !(searching && r.check.found) { // the properties end in another frame
+	if err == nil && (!searching || !r.check.found) { // the properties end in another frame
 		return nil
 	}
 	q := &r.relay.request

@@ -369,10 +369,14 @@ func TestRateLimit_EdgeRouter(t *testing.T) {
 		n.first.Join(n.last)
 		n.session(n.last).MustReceiver("q", rawclient.ReceiverOptions{Credit: 1000})
 		m.Settle()
-		out := n.session(n.first).MustSender("q", rawclient.SenderOptions{})
-		new(flood).on(out, false)
-		wait(5)
-		wantAbout(t, "accepted", out.Result().Accepted, 600)
+		for _, target := range []string{"", "q"} { // these take different links to the interior router
+			out := n.session(n.first).MustSender(target, rawclient.SenderOptions{})
+			new(flood).on(out, false)
+			wait(5)
+			wantAbout(t, "accepted", out.Result().Accepted, 600)
+			n.check(out.Detach())
+			wait(2)
+		}
 		wantLogged(t, n.last, "maxMessagesPerSecond does not limit an edge router")
 	})
 }

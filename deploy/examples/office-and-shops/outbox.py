@@ -3,12 +3,14 @@ import itertools
 import logging
 import sys
 from pathlib import Path
+from urllib.parse import urlsplit
 
 from proton import Delivery, Event, Message
 from proton.handlers import MessagingHandler
 from proton.reactor import Container
 
 directory, address, *urls = sys.argv[1:]
+user = (urlsplit(urls[0]).username or "").encode()
 
 
 class Outbox(MessagingHandler):
@@ -25,7 +27,8 @@ class Outbox(MessagingHandler):
             self.connected = True
         for file in sorted(set(Path(directory).glob("*.msg")) - self.in_flight):
             if self.sender.credit > 0:
-                self.sender.send(Message(id=file.name, body=file.read_text("utf-8"), durable=True)).file = file
+                message = Message(id=file.name, group_id=file.name.split(".")[0], user_id=user, body=file.read_text("utf-8"), durable=True)
+                self.sender.send(message).file = file
                 self.in_flight.add(file)
         container.schedule(1, self)
 

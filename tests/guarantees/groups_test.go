@@ -342,3 +342,83 @@ func TestGroups_FromBroker(t *testing.T) {
 		})
 	}
 }
+
+// Jobs of 1 MiB go through the dispatcher to many slow workers, while a hung group has a job of each router in line there.
+func TestGroups_LargeJobsRunSideBySide(t *testing.T) {
+	p := path{routers: []string{"A", "B", "C"}, configure: withGroups}
+	executeWithoutLedger(t, cell{path: p, size: small, rtt: shortRTT}, func(r *run) {
+		const workers = 8
+		hung := r.worker(r.far, parcels, 1, 24*time.Hour)
+		r.sleep(propagation)
+		send := func(at site, group string) {
+			r.readySender(at, parcels).enqueue(1, traits{group: group}.template(1<<20, false))
+			r.sleep(propagation)
+		}
+		for _, router := range slices.Backward(r.routers) {
+			send(site{router: router}, "hung")
+		}
+		for i := range workers {
+			r.worker(site{router: r.routers[i%3]}, parcels, 1, 24*time.Hour)
+			send(r.near, fmt.Sprint(i))
+		}
+		r.sleep(5 * time.Second)
+		r.wantOut(append(slices.Clone(r.messages[3:]), hung.received[0])...)
+	})
+}
+
+// Each side of a cut goes on with its own producers, and the jobs that wait for the other side keep their order.
+func TestGroups_Partition(t *testing.T) {
+	p := placements[1]
+	p.configure = withGroups
+	executeWithoutLedger(t, cell{path: p, size: small}, func(r *run) {
+		far := r.holder(r.far)
+		job := r.sendGroup(r.readySender(r.near, parcels), "a", "a", "a")
+		r.finish(far, job[0], messaging.Accepted)
+		r.unlocked(r.line[0].Cut)
+		near := r.holder(r.near)
+		r.sleep(5 * time.Second)
+		r.wantOut(job[1], job[1])
+		r.finish(far, job[1], messaging.Accepted)
+		r.finish(near, job[1], messaging.Accepted)
+		r.wantOut(job[2])
+	})
+}
+
+func TestGroups_TimedOutJobGoesFirst(t *testing.T) {
+	for _, p := range placements {
+		p.configure = func(o *bubble.Options) {
+			withGroups(o)
+			o.Addresses[len(o.Addresses)-2].UnsettledTimeout = jobTimeout
+		}
+		t.Run(p.name, func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: p, size: small}, func(r *run) {
+				r.worker(r.far, parcels, 1, 24*time.Hour)
+				job := r.sendGroup(r.readySender(r.near, parcels), "a", "a", "a")
+				other := r.worker(r.near, parcels, 10, 0)
+				r.awaitReceived(timeout, len(job), other)
+				if !slices.Equal(other.received, job) {
+					r.Errorf("the second worker got %v", other.received)
+				}
+			})
+		})
+	}
+}
+
+// A router without the setting is reported, and the producer's own router still keeps the order.
+func TestGroups_Drift(t *testing.T) {
+	executeWithoutLedger(t, cell{path: placements[1], size: small}, func(r *run) {
+		r.unlocked(func() {
+			r.near.router.ReloadWith(config.Address{Prefix: parcels, MessageGroups: true})
+			r.far.router.ReloadWith(config.Address{Prefix: parcels, WorkQueue: true})
+		})
+		r.holder(r.far)
+		job := r.sendGroup(r.readySender(r.near, parcels), "a", "a")
+		r.sleep(10 * time.Second)
+		r.wantOut(job[0])
+		var problems []measure.Problem
+		r.unlocked(func() { problems = r.near.router.Inside().Problems() })
+		if len(problems) != 1 || problems[0].Kind != measure.AddressDrift || !strings.Contains(problems[0].Text, "messageGroups") {
+			r.Errorf("the problems are %+v", problems)
+		}
+	})
+}

@@ -2,20 +2,19 @@ package forward
 
 import "testing"
 
-// A message that goes to a router by name says whether it has credit there, and whether it was
-// sent settled: routers on the way may forget the latter.
+// A message that goes to a router by name says whether it has credit there, whether it was sent settled, and whether it is for the
+// dispatcher. Routers on the way may forget the second.
 func TestSign(t *testing.T) {
 	p := NewPartner("B", 1, nil)
-	for prefix, want := range map[string]Sign{
-		p.onCredit: {Credit: true}, p.onTrust: {}, p.settledOnCredit: {Credit: true, Settled: true}, p.settledOnTrust: {Settled: true},
-		p.toDispatch: {Dispatch: true}, p.settledToDispatch: {Settled: true, Dispatch: true},
+	for text, want := range map[string]Sign{
+		"/-": 0, "/+": SignCredit, "/=": SignSettled, "/*": SignCredit | SignSettled,
+		"/~": SignDispatch, "/?": SignDispatch | SignCredit, "/^": SignDispatch | SignSettled, "/!": SignDispatch | SignCredit | SignSettled,
 	} {
-		sign, ok := ParseSign([]byte(prefix[len(Prefix("B")):] + "q"))
-		if !ok || sign != want {
-			t.Errorf("%s: %+v, %t", prefix, sign, ok)
+		if sign, ok := ParseSign([]byte(text + "q")); !ok || sign != want || p.prefixes[want] != Prefix("B")+text {
+			t.Errorf("%s: %v, %t, %s", text, sign, ok, p.prefixes[want])
 		}
 	}
-	for _, b := range []string{"", "/", "/q", "q/+"} {
+	for _, b := range []string{"", "/", "/q", "q/+", "q+"} {
 		if _, ok := ParseSign([]byte(b)); ok {
 			t.Errorf("%q has a sign", b)
 		}

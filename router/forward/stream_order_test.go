@@ -25,10 +25,10 @@ func TestStreams_EndRecall(t *testing.T) {
 
 func TestWithoutPrefix_OnlyBetweenRouters(t *testing.T) {
 	for to, want := range map[string]string{
-		Prefix("A") + onCredit + "q":       "q",
-		Prefix("A") + settledOnTrust + "q": "q",
-		Prefix("A"):                        Prefix("A"),
-		"A" + afterID + onCredit + "q":     "A" + afterID + onCredit + "q",
+		Prefix("A") + "/+q":   "q",
+		Prefix("A") + "/=q":   "q",
+		Prefix("A"):           Prefix("A"),
+		"A" + afterID + "/+q": "A" + afterID + "/+q",
 	} {
 		if got := string(withoutPrefix([]byte(to))); got != want {
 			t.Errorf("%q: got %q", to, got)

@@ -422,3 +422,63 @@ func TestGroups_Drift(t *testing.T) {
 		}
 	})
 }
+
+// The dispatcher takes only a few jobs more than the workers have credit for, so the watermarks stop a producer at another router.
+func TestGroups_BacklogStaysWithItsProducer(t *testing.T) {
+	for _, line := range []string{"A-B", "E1-A-B-E2"} {
+		p := path{routers: strings.Split(line, "-"), configure: withGroups}
+		t.Run(line, func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: p, size: small, presettled: true, rtt: shortRTT}, func(r *run) {
+				w := r.worker(r.far, parcels, 1, 24*time.Hour)
+				s := r.readySender(r.near, parcels)
+				for i := range 2000 {
+					s.enqueue(1, traits{group: fmt.Sprint(i)}.template(100, false))
+				}
+				r.sleep(10 * time.Second)
+				dispatcher := r.routers[0].Mesh().Router("B")
+				if waiting := dispatcher.Address(parcels).Measure().Waiting; waiting > 32 || s.sent > 1000 {
+					r.Errorf("%d jobs were sent, and %d wait at the dispatcher", s.sent, waiting)
+				}
+				w.conn.abort()
+				r.awaitReceived(timeout, 2000, r.worker(r.far, parcels, 100, 0))
+			})
+		})
+	}
+}
+
+// Producers at the dispatcher and at another router share slow workers.
+func TestGroups_RoutersTakeTurns(t *testing.T) {
+	p := placements[1]
+	p.configure = withGroups
+	executeWithoutLedger(t, cell{path: p, size: small, rtt: shortRTT}, func(r *run) {
+		w := r.worker(r.far, parcels, 1, tick)
+		senders := []*sender{r.readySender(r.far, parcels), r.readySender(r.near, parcels)}
+		for i := range 2000 {
+			senders[i%2].enqueue(1, traits{group: fmt.Sprint(i)}.template(100, false))
+		}
+		r.awaitReceived(timeout, 400, w)
+		if n := senders[1].share(w.received); n < 160 || n > 240 {
+			r.Errorf("%d of 400 jobs came from the other router", n)
+		}
+	})
+}
+
+// Over long lines, with the workers behind the dispatcher, many groups make many jobs per round trip.
+func TestGroups_LongLines(t *testing.T) {
+	p := path{routers: []string{"A", "B", "C"}, configure: withGroups}
+	executeWithoutLedger(t, cell{path: p, size: small, rtt: 100 * time.Millisecond}, func(r *run) {
+		r.worker(site{router: r.routers[1]}, parcels, 0, 0)
+		r.sleep(time.Second)
+		w := r.worker(r.far, parcels, 1000, 0)
+		s := r.readySender(r.near, parcels)
+		for i := range 20_000 {
+			s.enqueue(1, traits{group: fmt.Sprint(i % 200)}.template(100, false))
+		}
+		r.sleep(3 * time.Second)
+		before := len(w.received)
+		r.sleep(2 * time.Second)
+		if n := len(w.received) - before; n < 2500 { // of the 4,000 that the round trips allow
+			r.Errorf("%d jobs in 2 s", n)
+		}
+	})
+}

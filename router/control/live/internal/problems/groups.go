@@ -49,8 +49,8 @@ func (s *Snapshot) stuckGroup(all []*StuckGroup) measure.Problem {
 		where = "a worker that has left"
 	}
 	p.Text = fmt.Sprintf("a job of the group %q at %q is %v old", g.ID, Short(p.Name), g.Age.Truncate(time.Second))
-	if g.Returns > 0 {
-		p.Text += ", has failed " + Count(g.Returns, "time")
+	if g.Failures > 0 {
+		p.Text += ", has failed " + Count(g.Failures, "time")
 	}
 	switch {
 	case !g.Held:
@@ -87,7 +87,7 @@ func (s *Snapshot) adviseOnGroup(all []*StuckGroup, p *measure.Problem) {
 	causeOfGroup := func(g *StuckGroup) string { return causeOf("group", g.Key+"/"+g.ID) }
 	g := all[0]
 	switch {
-	case g.Returns >= failingReturns:
+	case g.Failures > 0 && !g.atClient(), g.Failures > 1:
 		p.Advice = "Have the workers reject a job that cannot succeed, or set retrySeconds and deadLetterAddress. See the last error"
 		p.Command = withPattern(seeTraffic, p.Name) + " --all"
 	case g.atClient():
@@ -102,6 +102,3 @@ func (s *Snapshot) adviseOnGroup(all []*StuckGroup, p *measure.Problem) {
 		p.Advice, p.Command = "See which worker has the job", seeMeshProblems
 	}
 }
-
-// failingReturns is how often a job must have come back for the advice to blame the job rather than its worker.
-const failingReturns = 2

@@ -204,9 +204,9 @@ type FullQuota struct {
 
 // A StuckGroup is a message group whose current job takes unusually long. It extends forward.StuckGroup.
 type StuckGroup struct {
-	Key, ID          string
-	Age              time.Duration
-	Returns, Waiting int
+	Key, ID           string
+	Age               time.Duration
+	Failures, Waiting int
 
 	// The job is at one of these, or has come back from there. Both are unset if that connection has ended.
 	Worker *Peer // a client, or the router at the other end of an edge connection

@@ -482,3 +482,24 @@ func TestGroups_LongLines(t *testing.T) {
 		}
 	})
 }
+
+// The dispatcher's own workers could prefetch the whole burst before the other router has granted credit.
+func TestGroups_BurstIsShared(t *testing.T) {
+	p := placements[1]
+	p.configure = withGroups
+	executeWithoutLedger(t, cell{path: p, size: small, rtt: shortRTT}, func(r *run) {
+		var workers []*worker
+		for _, at := range []site{r.near, r.far, r.near, r.far} {
+			workers = append(workers, r.worker(at, parcels, 1000, tick))
+			r.sleep(time.Second)
+		}
+		s := r.readySender(r.near, parcels)
+		for i := range 1000 {
+			s.enqueue(1, traits{group: fmt.Sprint(i % 500)}.template(100, false))
+		}
+		r.awaitReceived(timeout, 1000, workers...)
+		if slices.ContainsFunc(workers, func(w *worker) bool { return len(w.received) < 150 }) {
+			r.Error(r.status())
+		}
+	})
+}

@@ -79,7 +79,7 @@ func (r *rescue) step(alone bool) (hasJobs bool) {
 		s.small = float64(bytes) <= slowLine*r.times.handOver.Sub(now).Seconds()
 		f := r.carryOut(q, s, decide(s), now)
 		fates[q] = f
-		if s.ordered && f.offer == all && !f.recall && r.stage != final {
+		if s.ordered && !s.grouped && f.offer == all && !f.recall && r.stage != final {
 			leave[q] = true // now, so that the jobs at other routers stay ahead of those that are handed over
 		}
 		takesBack = takesBack || f.takeBack != none
@@ -235,12 +235,12 @@ func (r *rescue) carryOut(q *queue, s situation, f fate, now time.Time) fate {
 // offer makes the queue's next offer.
 //
 // At an ordered queue, the first offer overtakes the held jobs that the router's own worker will not finish, so they are taken back
-// first. A large backlog leaves too early for that, because saving it needs both the line and the worker. With message groups, no job
-// leaves ahead of a held one, so those are always taken back.
+// first. A large backlog leaves too early for that, because saving it needs both the line and the worker. With message groups, the
+// held jobs are always taken back, also from other routers, so that each group leaves whole.
 func (r *rescue) offer(q *queue, s situation, part share) {
 	finishesThem := q.held <= 1 && s.progress
 	wouldOvertake := s.ordered && q.offers.made == 0 && s.stage >= middle && !finishesThem
-	if s.ownWorker && (wouldOvertake || (s.grouped && q.held > 0)) {
+	if (s.ownWorker && wouldOvertake) || (s.grouped && q.held > 0) {
 		r.requeue(func(_ *links.Sender, other *queue, heir *links.Hop) bool { return other == q && heir == nil }, keepsNone)
 	}
 	b := batch{queue: q.address, bytes: q.bytes, ordered: s.ordered, ofTenant: q.ofTenant, lastChance: s.stage == final}

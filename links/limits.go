@@ -20,6 +20,9 @@ type Budgets struct {
 	InitialCredit uint32
 	// TuneBytes lets credit grow beyond LinkBytes with the bandwidth-delay product.
 	TuneBytes bool
+	// Strict has a message above MaxMessageSize close the connection, as policies of Qpid Dispatch do.
+	// Otherwise it ends the link.
+	Strict bool
 	// LinkBytes is the byte budget of one incoming link: credit is granted
 	// only as far as messages of the recent size fit into it.
 	LinkBytes int64
@@ -31,9 +34,6 @@ type Budgets struct {
 	OutgoingHigh, OutgoingLow int64
 	// MaxMessageSize is the largest message taken, 0 for any size.
 	MaxMessageSize uint64
-	// Strict has a larger message close the connection, as policies of Qpid Dispatch do.
-	// Otherwise it ends the link.
-	Strict bool
 }
 
 // maxUnsent is the most messages that may be bound to an outgoing link and not

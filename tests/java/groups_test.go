@@ -2,7 +2,6 @@ package java
 
 import (
 	"cmp"
-	"flag"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,8 +11,6 @@ import (
 
 	"sluice/tests/harness"
 )
-
-var runKnown = flag.Bool("known", false, "also run the checks that are known failures")
 
 // Four Spring Boot instances at two routers share a declared subscription, and are replaced one by one in the middle of
 // bursts of events. Each group has one producer and nothing fails, so the guide allows no overlap.
@@ -74,18 +71,11 @@ func TestGroups_RollingDeployment(t *testing.T) {
 	if duplicates := s.checkOrder(); duplicates > len(running) {
 		t.Errorf("%d events were done twice in %d stops", duplicates, len(running))
 	}
-	t.Run("even shares", func(t *testing.T) {
-		if !*runKnown { // remove this together with the fault
-			const reason = "known failure: with a large prefetch, the dispatcher's own workers get most of a burst"
-			harness.Summarize(t, reason)
-			t.Skip(reason)
+	for _, shares := range bursts {
+		if slices.Min(shares) < burst*15/100 || slices.Max(shares) > burst*35/100 {
+			t.Errorf("the instances did %v of %d events, want 15 to 35 %% each", shares, burst)
 		}
-		for _, shares := range bursts {
-			if slices.Min(shares) < burst*15/100 || slices.Max(shares) > burst*35/100 {
-				t.Errorf("the instances did %v of %d events, want 15 to 35 %% each", shares, burst)
-			}
-		}
-	})
+	}
 }
 
 // Each way to settle a job after processing it keeps the order, although the first attempt at every seventh job fails.

@@ -52,7 +52,7 @@ func (r *Receiver) checkUser(f *frame) *amqp.Error {
 	if err == nil && searching {
 		id, err = r.findUserID(f)
 	}
-	if err == nil && (!searching || !r.check.found) { // the properties end in another frame
+	if propertiesEnd := searching && r.check.found; err == nil && !propertiesEnd {
 		return nil
 	}
 	q := &r.relay.request

@@ -146,6 +146,18 @@ func TestDominantSender_NobodyToBlame(t *testing.T) {
 			n.session(n.last).MustReceiver("q", rawclient.ReceiverOptions{}).AddCredit(5)
 			n.flood("A", "q", "q", false)
 		},
+		"a receiver that was stuck until lately": func(n *congestion) {
+			in := n.session(n.last).MustReceiver("q", rawclient.ReceiverOptions{Manual: true})
+			n.flood("A", "q", "q", false)
+			wait(50)
+			n.consume("q")
+			for range 15 {
+				wait(1)
+				n.want("after the stall", "")
+			}
+			n.check(in.Detach())
+			_ = n.session(n.last).MustReceiver("q", rawclient.ReceiverOptions{Credit: 1000})
+		},
 		"a burst that ends just in time": func(n *congestion) {
 			n.consume("q")
 			out := n.flood("A", "q", "q", false)

@@ -503,3 +503,21 @@ func TestGroups_BurstIsShared(t *testing.T) {
 		}
 	})
 }
+
+// The only worker at one router hangs, and the dispatcher's worker fails every job. Then a healthy worker joins the hung one.
+func TestGroups_RouterWithHungWorkerIsTriedAgain(t *testing.T) {
+	p := placements[1]
+	p.configure = func(o *bubble.Options) {
+		withGroups(o)
+		o.Addresses[len(o.Addresses)-2].UnsettledTimeout = jobTimeout
+	}
+	executeWithoutLedger(t, cell{path: p, size: small}, func(r *run) {
+		r.worker(r.near, parcels, 10, 0).decide = func() messaging.DeliveryState { return deliveryFailed }
+		r.sleep(propagation)
+		r.holder(r.far)
+		job := r.sendGroup(r.readySender(r.far, parcels), "a")
+		r.sleep(jobTimeout + 3*time.Second)
+		r.worker(r.far, parcels, 10, 0)
+		r.await(45*time.Second, "the job", func() bool { return !isUnfinished(job[0]) })
+	})
+}

@@ -169,8 +169,10 @@ func (m *mixed) checkLedgerOf(s *subscription) {
 		}
 		m.checkKept(s, msg)
 		if m.hides(s, msg) {
-			expired := m.mayHaveExpired(msg) && len(m.receipts(s, msg)) == 0                   // which need only be counted
-			if hidden = append(hidden, msg); msg.streamed() && !expired && m.keptFor(s) == 0 { // a gathered one may be kept
+			expired := m.mayHaveExpired(msg) && len(m.receipts(s, msg)) == 0 // which need only be counted
+			// A gathered message may be kept for a subscription that seems absent. It then still waits, or was received after its outcome.
+			kept := m.keptFor(s) > 0 || msg.receivedAt.After(msg.outcomeAt)
+			if hidden = append(hidden, msg); msg.streamed() && !expired && !kept {
 				m.violation("accepted although a shared subscription lost the stream", "%s, for %s", m.describe(msg), s.members[0].name)
 			}
 		}

@@ -104,6 +104,11 @@ func (d *dominance) progresses(now time.Time) bool {
 	return d.finished >= minFinished && (idle <= maxLull || idle.Seconds()*d.rate() <= missedIntervals)
 }
 
+// wasStuck reports whether no message has been finished for at least the given time.
+func (d *dominance) wasStuck(now time.Time, limit time.Duration) bool {
+	return now.Sub(d.Since) >= limit && now.Sub(d.moved) >= limit
+}
+
 // sampleSenders updates State.dominant after a scan.
 func (st *State) sampleSenders(now time.Time) {
 	samples, totals := make(map[senderID]*senderSample), make(map[string]int64)
@@ -128,6 +133,10 @@ func (st *State) sampleSenders(now time.Time) {
 	}
 	for id, s := range samples {
 		d, k := st.dominant[id], s.heaviest
+		if d != nil && s.progress > 0 && d.wasStuck(now, time.Duration(st.stuck.age.Load())) {
+			d = nil // its backlog is the effect of a stuck receiver or group, so its time begins again
+			delete(st.dominant, id)
+		}
 		if d != nil {
 			d.finished, d.sampled = d.finished+s.progress, now
 			if s.progress > 0 {

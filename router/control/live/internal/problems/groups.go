@@ -53,12 +53,14 @@ func (s *Snapshot) stuckGroup(all []*StuckGroup) measure.Problem {
 		p.Text += ", has failed " + Count(g.Failures, "time")
 	}
 	switch {
-	case !g.Held:
+	case !g.Held && g.Worker != nil && !g.Worker.Router:
 		p.Text += ", and was last at " + where
+	case !g.Held:
+		p.Text += ", and waits for another attempt"
 	case g.atClient():
 		p.Text += ", and is at " + where
 	default:
-		p.Text += ", and was sent to " + where
+		p.Text += ", and has gone on through " + where
 	}
 	p.Text += "; " + s.heldUp(g)
 	if len(all) > 1 {
@@ -88,8 +90,9 @@ func (s *Snapshot) adviseOnGroup(all []*StuckGroup, p *measure.Problem) {
 	g := all[0]
 	switch {
 	case g.Failures > 0 && !g.atClient(), g.Failures > 1:
-		p.Advice = "Have the workers reject a job that cannot succeed, or set retrySeconds and deadLetterAddress. See the last error"
-		p.Command = withPattern(seeTraffic, p.Name) + " --all"
+		p.Advice = "The group goes on when the job succeeds, is rejected, or has failed for retrySeconds and is given up. " +
+			"Have the workers reject a job that cannot succeed. See its last failure and worker"
+		p.Command = withPattern(seeTraffic, p.Name) + " --all -o yaml"
 	case g.atClient():
 		p.Type, p.Entity, p.Connection, p.Address = "connection", "", g.Worker.ID, p.Name
 		p.Advice = "Set unsettledTimeoutSeconds a little above the duration of the longest job. To give the job to another worker now, close its connection"
@@ -99,6 +102,6 @@ func (s *Snapshot) adviseOnGroup(all []*StuckGroup, p *measure.Problem) {
 		}
 	default:
 		p.Cause = causeOfGroup(g)
-		p.Advice, p.Command = "See which worker has the job", seeMeshProblems
+		p.Advice, p.Command = "See which workers have unsettled jobs", withPattern(seeLinks, p.Name)+" --all"
 	}
 }

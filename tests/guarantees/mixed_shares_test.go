@@ -210,7 +210,8 @@ func (m *mixed) mayBeKeptForAbsent(msg *message) bool {
 	return slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
 		unfiltered := subscription{kind: s.kind, source: s.source}
 		mayWant := s.wants(msg.template) || (m.longSelectors && unfiltered.wants(msg.template))
-		return s.source.shared() && mayWant && !m.inForce(s, msg.sentAt, msg.outcomeAt)
+		cutOff := m.inOutage(msg) && msg.receivedAt.After(msg.outcomeAt) // its workers seemed absent, and got the message later
+		return s.source.shared() && mayWant && (cutOff || !m.inForce(s, msg.sentAt, msg.outcomeAt))
 	})
 }
 

@@ -494,11 +494,12 @@ func TestGroups_BurstIsShared(t *testing.T) {
 			r.sleep(time.Second)
 		}
 		s := r.readySender(r.near, parcels)
-		for i := range 1000 {
-			s.enqueue(1, traits{group: fmt.Sprint(i % 500)}.template(100, false))
+		const burst = 240 // within the sender's first credit
+		for i := range burst {
+			s.enqueue(1, traits{group: fmt.Sprint(i)}.template(100, false))
 		}
-		r.awaitReceived(timeout, 1000, workers...)
-		if slices.ContainsFunc(workers, func(w *worker) bool { return len(w.received) < 150 }) {
+		r.awaitReceived(timeout, burst, workers...)
+		if slices.ContainsFunc(workers, func(w *worker) bool { return len(w.received) < burst*15/100 }) {
 			r.Error(r.status())
 		}
 	})

@@ -83,9 +83,10 @@ type rollout struct {
 
 func TestShutdown_RollingRestart(t *testing.T) {
 	const stuckDeadLetter = 969 // a large dead letter has only partly reached the next router when an edge router stops
-	seeds := []int{stuckDeadLetter}
+	const heldGroup = 268       // a worker at an edge router holds a job of a group whose later jobs are handed over
+	seeds := []int{stuckDeadLetter, heldGroup}
 	for seed := range *rollingSeeds {
-		if seed != stuckDeadLetter {
+		if seed != stuckDeadLetter && seed != heldGroup {
 			seeds = append(seeds, seed)
 		}
 	}

@@ -56,7 +56,7 @@ func (n *Names) namesEdge(id string) bool {
 		return false
 	}
 	_, named := n.exact["_edge/"+id]
-	return named || slices.ContainsFunc(n.begin, func(item string) bool {
+	return named || slices.ContainsFunc(n.begin.sorted, func(item string) bool {
 		prefix, isEdge := strings.CutPrefix(item, "_edge/")
 		return isEdge && strings.HasPrefix(id, prefix)
 	})

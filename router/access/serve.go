@@ -35,7 +35,7 @@ func (n *Names) anyHead(user string, f func(head string) bool) (found bool) {
 	for name := range n.exact {
 		found = found || f(name+"/")
 	}
-	for _, begin := range n.begin {
+	for _, begin := range n.begin.sorted {
 		found = found || f(begin)
 	}
 	if n.patterns != nil {
@@ -52,9 +52,9 @@ func (n *Names) anyHead(user string, f func(head string) bool) (found bool) {
 
 func (o *ownName) head(user string) string {
 	switch {
-	case o.tree != nil && o.after != "":
+	case !o.pattern.IsZero() && o.after != "":
 		return user + "/"
-	case o.tree != nil:
+	case !o.pattern.IsZero():
 		return patternHead(normalized(o.before))
 	case o.rest:
 		return o.before + user + o.after

@@ -8,10 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -150,18 +148,12 @@ func (f *UsersFile) Remove(name string) bool {
 // Import adds the users of a sasldb with their passwords, in place of those that have their
 // names. They can use SCRAM-SHA-1, too, as before.
 func (f *UsersFile) Import(entries []sasldb.Entry) error {
-	proofs, errs := make([]string, len(entries)), make([]error, len(entries))
-	var wg sync.WaitGroup
-	for first := range runtime.GOMAXPROCS(0) {
-		wg.Go(func() {
-			for i := first; i < len(entries); i += runtime.GOMAXPROCS(0) {
-				if errs[i] = checkName(entries[i].Name()); errs[i] == nil {
-					proofs[i], errs[i] = newKeys(entries[i].Password, importMechanisms)
-				}
-			}
-		})
-	}
-	wg.Wait()
+	proofs, errs := deriveAll(len(entries), func(i int) (string, error) {
+		if err := checkName(entries[i].Name()); err != nil {
+			return "", err
+		}
+		return newKeys(entries[i].Password, importMechanisms)
+	})
 	hostname, _ := os.Hostname()
 	for i := range entries {
 		if errs[i] != nil {

@@ -48,28 +48,32 @@ func (l *lines) nextSaved(ctx context.Context, conn *goamqp.Conn, edits *editWar
 		if err != nil {
 			return nil, 0, err
 		}
-		payload, format, err := parseSaved(line)
+		var saved savedLine
+		payload, format, err := saved.parse(line)
 		if err != nil {
 			return nil, 0, command.Usagef("--file %s: line %d: %w. Nothing was sent from this line on", l.file, l.number, err)
 		}
 		if payload != nil {
-			edits.check(l.file, l.number, line)
+			edits.check(l.file, l.number, &saved)
 			return client.Encoded(payload, format), len(payload), nil
 		}
 	}
 }
 
-// parseSaved returns the message to send for a line of receive --json. The payload is nil for a blank line and for an object
-// of another type, and otherwise never empty.
-func parseSaved(line string) (payload []byte, format uint32, err error) {
+// A savedLine is a line of receive --json, as send --resubmit reads it.
+type savedLine struct {
+	Type string `json:"type"`
+	exactMessage
+	readableKeys
+}
+
+// parse reads a line into saved, which must be zero, and returns the message to send. The payload is nil for a blank line and
+// for an object of another type, and otherwise never empty.
+func (saved *savedLine) parse(line string) (payload []byte, format uint32, err error) {
 	if strings.TrimSpace(line) == "" {
 		return nil, 0, nil
 	}
-	var saved struct {
-		Type string `json:"type"`
-		exactMessage
-	}
-	err = json.Unmarshal([]byte(line), &saved)
+	err = json.Unmarshal([]byte(line), saved)
 	switch {
 	case saved.Type != "message" && saved.Encoded != nil: // skipping the line would lose a message unnoticed
 		return nil, 0, fmt.Errorf(`it has a saved message, but its "type" is %.40q; change that to "message"`, saved.Type)

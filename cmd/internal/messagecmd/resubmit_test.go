@@ -35,7 +35,7 @@ var badLines = map[string]string{
 
 func TestBadSavedLines(t *testing.T) {
 	for line, want := range badLines {
-		if payload, _, err := parseSaved(line); payload != nil || err == nil || !strings.Contains(err.Error(), want) {
+		if payload, _, err := new(savedLine).parse(line); payload != nil || err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %q, %v; want %q", line, payload, err, want)
 		}
 	}
@@ -43,7 +43,7 @@ func TestBadSavedLines(t *testing.T) {
 
 func TestOtherSavedLinesAreSkipped(t *testing.T) {
 	for _, line := range []string{"", " \t", `{"type":"report","messages":1}`, `{"type":"future","encoded":true}`} {
-		if payload, _, err := parseSaved(line); payload != nil || err != nil {
+		if payload, _, err := new(savedLine).parse(line); payload != nil || err != nil {
 			t.Errorf("%s: got %q, %v", line, payload, err)
 		}
 	}
@@ -58,7 +58,7 @@ func encode(t testing.TB, m messaging.Message) []byte {
 	return b
 }
 
-func savedLine(t testing.TB, payload []byte, format uint32) string {
+func lineOf(t testing.TB, payload []byte, format uint32) string {
 	t.Helper()
 	line, err := json.Marshal(map[string]any{"type": "message", "encoded": payload, "message_format": format})
 	if err != nil {
@@ -98,7 +98,7 @@ func TestResubmittedEnvelope(t *testing.T) {
 		"another format": {saved: letter, want: letter, format: 0x80013700},
 		"empty":          {saved: []byte{}, want: []byte{0x00, 0x53, 0x70, 0x45}},
 	} {
-		got, format, err := parseSaved(savedLine(t, c.saved, c.format))
+		got, format, err := new(savedLine).parse(lineOf(t, c.saved, c.format))
 		if err != nil || format != c.format || !bytes.Equal(got, c.want) {
 			t.Errorf("%s: got %q, format %d, %v; want %q", name, got, format, err, c.want)
 		}
@@ -116,10 +116,10 @@ func FuzzParseSaved(f *testing.F) {
 		Header: &messaging.Header{DeliveryCount: 1}, MessageAnnotations: annotations(amqp.Symbol("x-opt-qd.to"), amqp.Symbol("x-opt-a")),
 	}))
 	f.Fuzz(func(t *testing.T, input []byte) {
-		if payload, _, err := parseSaved(string(input)); payload != nil && (err != nil || len(payload) == 0) {
+		if payload, _, err := new(savedLine).parse(string(input)); payload != nil && (err != nil || len(payload) == 0) {
 			t.Fatalf("got %q, %v", payload, err)
 		}
-		payload, _, err := parseSaved(savedLine(t, input, 0))
+		payload, _, err := new(savedLine).parse(lineOf(t, input, 0))
 		if err != nil {
 			return
 		}

@@ -30,6 +30,8 @@ func Bench() *cli.Command {
 		Description: "Runs sender/receiver pairs, each with its own connections and address, and reports\n" +
 			"throughput and send-to-receive latency. Exit status 4 if a message was lost, not accepted,\n" +
 			"duplicated or reordered.\n\n" +
+			"At high rates, the result mostly measures this command's own client, which needs more CPU\n" +
+			"time for a message than the router does.\n\n" +
 			"Examples:\n" +
 			"   sluice bench\n" +
 			"   sluice bench --pairs 10 --size 1Ki --count 100000 --presettled\n" +

@@ -33,6 +33,7 @@ const (
 const (
 	setOverhead   = 512
 	indexOverhead = 176
+	fieldOverhead = 256 // for each further term of an OR, which may need an index of its own
 )
 
 func newFilter(clauses []clause) *Filter {
@@ -63,6 +64,8 @@ func (f *Filter) survey(n *node) {
 		f.usesTime = f.usesTime || n.field == fieldTTL || n.field&^asJMS == fieldDeliveryCount
 	case opNow:
 		f.usesTime = true
+	case opOr:
+		f.size += (len(n.args) - 1) * fieldOverhead
 	case opEqual, opIn:
 		f.size += (len(n.args) - 1) * indexOverhead
 	case opLess, opLessEqual, opGreater, opGreaterEqual:

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"hash/maphash"
-	"math"
 	"slices"
 	"sync/atomic"
 )
@@ -15,7 +14,8 @@ type group struct {
 	members any // a *bag[T] for a Set[T]; read it with membersOf
 	serial  uint64
 	steps   *atomic.Int64 // steps that Cursors have spent on the filter; shared by all versions of the group
-	requirement
+
+	postings []posting // one for each requirement of the cover; empty if the group is not indexed
 }
 
 // A groupSet is the immutable part of a Set that does not depend on the type of its members. The zero value is empty.
@@ -26,7 +26,7 @@ type groupSet struct{ opaque any }
 
 type groupTables struct {
 	byKey      *trie[*group] // all groups
-	indexes    bag[*index]   // the groups with a requirement
+	indexes    bag[*index]   // the groups with a cover
 	byField    *trie[*index] // the same indexes
 	unindexed  *trie[*group] // the other groups, byAge
 	groupsMade uint64
@@ -58,7 +58,7 @@ func (gs groupSet) each(yield func(*group) bool) bool { return tablesOf(gs).byKe
 //go:noinline
 func (gs groupSet) candidates(m *Message, yield func(*group) bool) bool {
 	s := tablesOf(gs)
-	return s.indexesFor(m, func(x *index) bool { return x.candidates(m, yield) }) && s.unindexed.each(yield)
+	return s.indexed(m, yield) && s.unindexed.each(yield)
 }
 
 // replace returns gs with next in place of old. Either may be nil. It initializes a new group from its filter.
@@ -69,18 +69,26 @@ func (gs groupSet) replace(old, next *group) groupSet {
 	if old == nil {
 		s.groupsMade++
 		next.steps = new(atomic.Int64)
-		next.serial, next.requirement = s.groupsMade, s.mostSelective(requirements(next.filter.root))
+		next.serial = s.groupsMade
+		next.postings = newPostings(s.mostSelective(s.choices(next.filter.root)))
+	} else if next != nil {
+		next.postings = slices.Clone(old.postings)
 	}
 	g := cmp.Or(old, next)
 	s.byKey = s.byKey.replace(maphash.String(seed, g.filter.key), old, next)
-	if g.field == nil {
+	if len(g.postings) == 0 {
 		s.unindexed = s.unindexed.replace(byAge(g.serial), old, next)
-		return groupSet{s}
 	}
-	oldIndex := s.indexOf(g.field.field, g.field.value.bytes)
-	nextIndex := oldIndex.replace(old, next)
-	s.indexes = replaceIn(s.indexes, oldIndex, nextIndex)
-	s.byField = s.byField.replace(fieldHash(g.field.field, g.field.value.bytes), oldIndex, nextIndex)
+	for i := range g.postings {
+		if next != nil {
+			next.postings[i].group = next
+		}
+		f := g.postings[i].field
+		oldIndex := s.indexOf(f.field, f.value.bytes)
+		nextIndex := oldIndex.replace(old.posting(i), next.posting(i))
+		s.indexes = replaceIn(s.indexes, oldIndex, nextIndex)
+		s.byField = s.byField.replace(fieldHash(f.field, f.value.bytes), oldIndex, nextIndex)
+	}
 	return groupSet{s}
 }
 
@@ -92,25 +100,6 @@ func (s *groupTables) indexOf(f field, name []byte) *index {
 	return s.byField.find(fieldHash(f, name), func(x *index) bool {
 		return x.field.field == f && bytes.Equal(x.field.value.bytes, name)
 	})
-}
-
-// mostSelective chooses the requirement that the fewest groups share, so that
-// filters like "type = 'order' AND customer = 17" are indexed by customer.
-func (s *groupTables) mostSelective(options []requirement) (best requirement) {
-	lowest := math.MaxInt
-	for _, r := range options {
-		if len(options) == 1 {
-			best = r
-		} else if cost := s.indexOf(r.field.field, r.field.value.bytes).cost(&r); cost < lowest {
-			best = r
-			lowest = cost
-		}
-	}
-	if best.hashes != nil {
-		best.intervals = nil
-	}
-	best.intervals = slices.Clone(best.intervals) // without spare capacity
-	return best
 }
 
 // indexesFor yields at least the indexes of the fields that m has. It goes through

@@ -7,18 +7,18 @@ import (
 	"slices"
 )
 
-// An index finds the groups whose requirement is on one field. It is immutable,
+// An index finds the postings whose requirement is on one field. It is immutable,
 // and nil is empty.
 type index struct {
 	field   *node
-	byValue *trie[*group] // the groups whose requirement has hashes
-	byRange *intervalTree // the other groups
+	byValue *trie[*posting] // the postings whose requirement has hashes
+	byRange *intervalTree   // the other postings
 }
 
 func fieldHash(f field, name []byte) uint64 { return maphash.Bytes(seed, name) + uint64(f) }
 
 // replace returns x with next in place of old, which has the same requirement. Either may be nil.
-func (x *index) replace(old, next *group) *index {
+func (x *index) replace(old, next *posting) *index {
 	r := cmp.Or(old, next).requirement
 	changed := index{field: r.field}
 	if x != nil {
@@ -48,7 +48,7 @@ func (x *index) cost(r *requirement) (groups int) {
 		}
 	} else if x != nil {
 		for i := 0; i < len(r.intervals) && groups < maxOverlaps; i++ {
-			x.byRange.overlapping(&r.intervals[i], func(*group) bool { groups++; return groups < maxOverlaps })
+			x.byRange.overlapping(&r.intervals[i], func(*posting) bool { groups++; return groups < maxOverlaps })
 		}
 	}
 	switch {
@@ -60,9 +60,9 @@ func (x *index) cost(r *requirement) (groups int) {
 	return groups + 1 // a hash is quicker to look up
 }
 
-// candidates calls yield once for each group whose requirement m may meet. It stops and returns false if yield returns
+// candidates calls yield once for each posting whose requirement m may meet. It stops and returns false if yield returns
 // false, or if the budget of m is exhausted.
-func (x *index) candidates(m *Message, yield func(*group) bool) bool {
+func (x *index) candidates(m *Message, yield func(*posting) bool) bool {
 	if !m.load(x.field.field.section()) {
 		return true
 	}
@@ -80,10 +80,10 @@ func (x *index) candidates(m *Message, yield func(*group) bool) bool {
 		}
 	}
 	if h, ok := v.hash(); ok {
-		groups := x.byValue.get(h)
-		return groups.each(yield)
+		postings := x.byValue.get(h)
+		return postings.each(yield)
 	}
-	return x.byValue.leaves(func(leaf *trie[*group]) bool {
-		return leaf.values.each(func(g *group) bool { return leaf.hash != g.hashes[0] || yield(g) })
+	return x.byValue.leaves(func(leaf *trie[*posting]) bool {
+		return leaf.values.each(func(p *posting) bool { return leaf.hash != p.hashes[0] || yield(p) })
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// An intervalTree finds the groups whose intervals overlap a given one. It is a
+// An intervalTree finds the postings whose intervals overlap a given one. It is a
 // persistent treap, ordered by the low end and then by the key of the filter: a
 // change copies one path. nil is empty.
 type intervalTree struct {
@@ -14,18 +14,18 @@ type intervalTree struct {
 	maxHigh     *point // of the subtree
 	priority    uint64 // random, and no lower than those of the children
 
-	*interval // group.intervals[at]
-	group     *group
+	*interval // posting.intervals[at]
+	posting   *posting
 	at        int
 }
 
-func newIntervalTree(g *group, at int) intervalTree {
-	i := &g.intervals[at]
-	return intervalTree{priority: maphash.Comparable(seed, i), interval: i, group: g, at: at}
+func newIntervalTree(p *posting, at int) intervalTree {
+	i := &p.intervals[at]
+	return intervalTree{priority: maphash.Comparable(seed, i), interval: i, posting: p, at: at}
 }
 
 // replace returns t with the intervals of next in place of those of old. Either may be nil.
-func (t *intervalTree) replace(old, next *group) *intervalTree {
+func (t *intervalTree) replace(old, next *posting) *intervalTree {
 	for at := range cmp.Or(old, next).intervals {
 		if old != nil {
 			entry := newIntervalTree(old, at)
@@ -43,7 +43,7 @@ func (t *intervalTree) before(u *intervalTree) bool {
 	if order := t.low.compare(&u.low); order != 0 {
 		return order < 0
 	}
-	return strings.Compare(t.group.filter.key, u.group.filter.key) < 0
+	return strings.Compare(t.posting.group.filter.key, u.posting.group.filter.key) < 0
 }
 
 // withChildren returns a copy of the root of t.
@@ -105,9 +105,9 @@ func (t *intervalTree) join(right *intervalTree) *intervalTree {
 	return right.withChildren(t.join(right.left), right.right)
 }
 
-// overlapping calls yield once for each group that overlaps i, and stops if yield returns false. It reports whether it has
+// overlapping calls yield once for each posting that overlaps i, and stops if yield returns false. It reports whether it has
 // reached the end.
-func (t *intervalTree) overlapping(i *interval, yield func(*group) bool) bool {
+func (t *intervalTree) overlapping(i *interval, yield func(*posting) bool) bool {
 	for ; t != nil && t.maxHigh.compare(&i.low) >= 0; t = t.right {
 		if !t.left.overlapping(i, yield) {
 			return false
@@ -115,14 +115,14 @@ func (t *intervalTree) overlapping(i *interval, yield func(*group) bool) bool {
 		if t.low.compare(&i.high) > 0 {
 			break
 		}
-		if t.firstToReach(&i.low) && !yield(t.group) {
+		if t.firstToReach(&i.low) && !yield(t.posting) {
 			return false
 		}
 	}
 	return true
 }
 
-// firstToReach reports whether the root of t is the first interval of its group that does not end before p.
+// firstToReach reports whether the root of t is the first interval of its posting that does not end before p.
 func (t *intervalTree) firstToReach(p *point) bool {
-	return t.high.compare(p) >= 0 && (t.at == 0 || t.group.intervals[t.at-1].high.compare(p) < 0)
+	return t.high.compare(p) >= 0 && (t.at == 0 || t.posting.intervals[t.at-1].high.compare(p) < 0)
 }

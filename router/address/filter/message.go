@@ -53,7 +53,8 @@ type Message struct {
 	now    int64     // UTC(); 0 until needed
 	steps  int       // steps of the current filter, which is abandoned above MaxSteps
 
-	scratch []byte // strings that the current filter has computed
+	scratch []byte   // strings that the current filter has computed
+	found   []*group // candidates that several indexes may yield; empty outside groupTables.indexed
 
 	budget
 }

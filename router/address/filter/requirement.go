@@ -39,13 +39,9 @@ func (v *value) hash() (h uint64, ok bool) {
 	return maphash.Comparable(seed, math.Float64bits(f)), !v.largeFloat()
 }
 
-// requirements returns requirements that each hold whenever n is true.
+// requirements returns requirements that each hold whenever the comparison n is true.
 func requirements(n *node) []requirement {
 	switch n.op {
-	case opAnd:
-		return requirementsOfAnd(n.args)
-	case opOr:
-		return requirementsOfOr(n.args)
 	case opIn:
 		return equalsOneOf(n.args[0], n.args[1:])
 	case opEqual:
@@ -93,9 +89,9 @@ func notAbove(a, b *node) []requirement {
 }
 
 // requirementsOfAnd returns the requirements of all terms, with the ranges of each field intersected.
-func requirementsOfAnd(terms []*node) (all []requirement) {
+func requirementsOfAnd(terms []choice) (all []requirement) {
 	for _, term := range terms {
-		for _, r := range requirements(term) {
+		for _, r := range term.single {
 			i := slices.IndexFunc(all, func(o requirement) bool { return r.isRange() && o.isRange() && sameField(r.field, o.field) })
 			if i < 0 {
 				all = append(all, r)
@@ -110,10 +106,10 @@ func requirementsOfAnd(terms []*node) (all []requirement) {
 func (r *requirement) isRange() bool { return r.hashes == nil && len(r.intervals) == 1 }
 
 // requirementsOfOr returns one requirement for each field that all terms restrict.
-func requirementsOfOr(terms []*node) (all []requirement) {
+func requirementsOfOr(terms []choice) (all []requirement) {
 	var byField [][]requirement // one from each term so far
 	for n, term := range terms {
-		for _, r := range requirements(term) {
+		for _, r := range term.single {
 			switch i := slices.IndexFunc(byField, func(o []requirement) bool { return sameField(r.field, o[0].field) }); {
 			case i < 0 && n == 0:
 				byField = append(byField, []requirement{r})

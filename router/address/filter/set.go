@@ -2,7 +2,8 @@ package filter
 
 // A Set finds the members whose filters match a message. Equal filters are
 // evaluated once. A filter that requires a field to equal a constant, to be in a
-// range or to begin with a prefix is evaluated only if it does.
+// range or to begin with a prefix is evaluated only if it does. The same holds for
+// an OR of such conditions, on one field or on several.
 //
 // A Set is immutable: With and Without take logarithmic time, and return a new one
 // that shares most of its memory with the old. nil is empty.

@@ -33,6 +33,8 @@ type clientOptions struct {
 	edgeID string
 	// tenant, if not nil, names the tenant that a receiving link selects.
 	tenant func(link uint32) string
+	// orOwner makes the link also select the messages whose owner is that tenant.
+	orOwner bool
 	// onMessage runs on the reading goroutine and borrows payload.
 	onMessage func(c client, payload []byte, replyTo string)
 }

@@ -27,6 +27,8 @@ var growthSteps = []struct {
 }{
 	{"edge routers", false, (*growth).edges},
 	{"mesh", true, (*growth).mesh},
+	{"polling worker", false, (*growth).pollingWorker},
+	{"new receiver", true, (*growth).newReceiver},
 	{"stat traffic", false, (*growth).statTraffic},
 	{"console", false, (*growth).console},
 	{"remote addresses", true, (*growth).remoteAddresses},

@@ -106,7 +106,7 @@ func TestRun(t *testing.T) {
 		"| 10 links on one connection", "| 200 links on 2 connections", "| an idle connection, of 10 ", "| connect, attach, send, close",
 		"| RSS a minute after 2 GB", "| a message to a service at 4 edge routers", "| 4 edge routers to 2", "a worker at each of 3 routers",
 		"| a short-lived address", "| stat traffic, 40 addresses to 10", "| an open console at 100 addresses", "| an address of another router, of 100",
-		"| a connection with a receiver, of 10",
+		"| a connection with a receiver, of 10", "| a polling worker's job beside 3 idle producers, two routers", "| a new receiver's first message",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, &out)

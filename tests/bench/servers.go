@@ -109,6 +109,9 @@ func (s *server) supports(w workload) bool {
 	if w.subscriptions != (subscriptions{}) && s.kind != sluiceServer {
 		return s.kind == natsServer && !w.selector && !w.durable
 	}
+	if w.prefixes > 0 {
+		return s.kind == sluiceServer
+	}
 	if w.procs > 0 {
 		return s.kind == sluiceServer || s.kind == natsServer
 	}
@@ -145,6 +148,7 @@ type deployment struct {
 	largeFrames     bool   // its listeners for clients accept frames of 64 KiB
 	gomaxprocs      int    // 0 to inherit it
 	ingress, egress string // where senders and receivers connect
+	policy          policy
 	tls             *tls.Config
 	procs           []*proc
 	proxy           *harness.Proxy // simulates the wide-area link, if any
@@ -195,7 +199,7 @@ func (d *deployment) startNodes(ctx context.Context, parent string, top topology
 	if err != nil {
 		return err
 	}
-	n := node{topology: top, topics: d.topics, workQueue: d.workQueue, groups: d.groups, largeFrames: d.largeFrames, dir: d.dir, port: ports[0], meshPort: ports[1]}
+	n := node{topology: top, topics: d.topics, workQueue: d.workQueue, groups: d.groups, largeFrames: d.largeFrames, policy: d.policy, dir: d.dir, port: ports[0], meshPort: ports[1]}
 	if top == singleTLS {
 		if d.tls, err = writeCertificate(n.certFile(), n.keyFile()); err != nil {
 			return err

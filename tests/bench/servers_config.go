@@ -24,6 +24,7 @@ type node struct {
 	workQueue   bool
 	groups      bool
 	largeFrames bool
+	policy      policy
 	dir         string
 	port        int   // for clients
 	meshPort    int   // for other nodes
@@ -79,6 +80,7 @@ func (n *node) routerConfig() string {
 		}
 		endpoints += entity("address", "prefix: bench"+filepath.Base(n.dir), setting)
 	}
+	endpoints += n.policy.config("bench" + filepath.Base(n.dir))
 	if n.topics {
 		endpoints += entity("address", "prefix: topic", "distribution: topic")
 	}

@@ -19,6 +19,7 @@ type subscriptions struct {
 	wildcard  bool // the addresses are topics, and one pattern matches them all
 	shares    int  // shared subscriptions to that pattern, among which the receivers are divided
 	selector  bool // the receivers of a multicast address have an equality selector
+	orOwner   bool // that selector is an OR with the same condition on a second property
 	unmatched int  // further patterns or selectors, which match nothing
 }
 
@@ -71,7 +72,7 @@ func (t *traffic) connectUnmatched() error {
 // with the topics, so that a server's subscription index cannot rule them out at the first word.
 func (t *traffic) subscribeUnmatched(from, to int) error {
 	for first := from; first < to; first += unmatchedPerConnection {
-		o := clientOptions{readBuffer: readSize, durable: t.durable}
+		o := clientOptions{readBuffer: readSize, durable: t.durable, orOwner: t.orOwner}
 		o.onMessage = func(client, []byte, string) { t.fail(errors.New("a message for a subscription that does not match")) }
 		var sources []string
 		for i := first; i < min(first+unmatchedPerConnection, to); i++ {
@@ -99,8 +100,12 @@ func (t *traffic) subscribeUnmatched(from, to int) error {
 }
 
 // tenantFilter encodes the filter set that selects the messages of a tenant.
-func tenantFilter(tenant string) []byte {
-	selector := encoding.Described{Descriptor: amqp.Symbol("apache.org:selector-filter:string"), Value: "tenant = '" + tenant + "'"}
+func tenantFilter(tenant string, orOwner bool) []byte {
+	text := "tenant = '" + tenant + "'"
+	if orOwner {
+		text += " OR owner = '" + tenant + "'"
+	}
+	selector := encoding.Described{Descriptor: amqp.Symbol("apache.org:selector-filter:string"), Value: text}
 	b, _ := encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("selector"), Value: selector}}) // all these types can be encoded
 	return b
 }

@@ -128,6 +128,7 @@ func (t *traffic) connectReceiver(i int, sources []string) error {
 	}
 	c, err := t.dial(t.deployment.egress, clientOptions{
 		tenant:     tenant,
+		orOwner:    t.orOwner,
 		durable:    t.durable,
 		prefetch:   t.prefetch,
 		readBuffer: max(min(4*readSize/t.receivers, readSize), smallRead, 2*t.size),

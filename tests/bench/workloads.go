@@ -48,6 +48,7 @@ type workload struct {
 	rate               float64 // messages per second in total; 0 for full speed
 	wan                        // between the nodes, or else between senders and server
 	subscriptions
+	policy
 }
 
 // workloads returns all workloads, with counts divided by a factor.
@@ -98,6 +99,10 @@ func workloads(divide int) []workload {
 		{name: "multicast, no selector", pattern: fanOut, batch: 64},
 		{name: "selector, 1 of 1", pattern: fanOut, batch: 64, subscriptions: subscriptions{selector: true}},
 		{name: "selector, 1 of 1,000", pattern: fanOut, batch: 64, subscriptions: subscriptions{selector: true, unmatched: 999}},
+		{name: "selector with OR, 1 of 1,000", pattern: fanOut, batch: 64, subscriptions: subscriptions{selector: true, orOwner: true, unmatched: 999}},
+		{name: "policy, 1 prefix", addresses: 50, batch: 64, policy: policy{prefixes: 1}},
+		{name: "policy, 3,000 prefixes", addresses: 50, batch: 64, policy: policy{prefixes: 3000}},
+		{name: "policy, 3,000 prefixes with ${user}", addresses: 50, batch: 64, policy: policy{prefixes: 3000, perUser: true}},
 		{name: "50 ms RTT, 15 kB", wan: wan{rtt: 50 * time.Millisecond}, size: maxBodySize, batch: 64},
 		{name: "WAN, sender", wan: longLink, size: 10 << 10, batch: 64},
 		{name: "WAN, two routers", wan: longLink, topology: twoNodes, size: 10 << 10, batch: 64},
@@ -186,7 +191,7 @@ func (b *bench) measureWorkload(ctx context.Context, w workload, servers []serve
 		if !s.supports(w) {
 			continue
 		}
-		d := &deployment{server: s, topics: w.usesTopics(), workQueue: w.workQueue, groups: w.groups > 0, largeFrames: w.library, gomaxprocs: w.procs}
+		d := &deployment{server: s, topics: w.usesTopics(), workQueue: w.workQueue, groups: w.groups > 0, largeFrames: w.library, gomaxprocs: w.procs, policy: w.policy}
 		defer d.stop()
 		results[i].err = d.start(ctx, b.dir, w.topology, w.wan)
 		loads[i] = newTraffic(ctx, w, d)

@@ -1,8 +1,13 @@
 package treatment
 
 import (
+	"iter"
+	"maps"
+
+	"sluice/router/address"
 	"sluice/router/address/subscription"
 	"sluice/router/control/config"
+	"sluice/router/control/store"
 	"sluice/router/forward"
 )
 
@@ -32,6 +37,7 @@ func (r *Rules) declare(a *config.Address) {
 		d := declaration{*declared, treatment(a)}
 		for _, name := range d.names() {
 			r.declared[name] = d
+			r.changed[name] = struct{}{}
 		}
 	}
 }
@@ -41,6 +47,26 @@ func (r *Rules) undeclare(a *config.Address) {
 	if declared, _ := a.Declaration(); declared != nil {
 		for _, name := range (declaration{Declaration: *declared}).names() {
 			delete(r.declared, name)
+			delete(r.changed, name)
+		}
+	}
+}
+
+// markDependents records as changed the declarations whose topic matches the pattern of some step, or all of them if the
+// router's defaults have been loaded. The caller holds r.mu.
+func (r *Rules) markDependents(defaults bool, steps []store.Step[config.Address]) {
+	var patterns address.Tree[struct{}]
+	for _, s := range steps {
+		if s.Old != nil {
+			patterns.Insert(s.Old.Value.Match, struct{}{})
+		}
+		if s.New != nil {
+			patterns.Insert(s.New.Value.Match, struct{}{})
+		}
+	}
+	for name, d := range r.declared {
+		if _, matched := patterns.Match(d.Spec.Source()); matched || defaults {
+			r.changed[name] = struct{}{}
 		}
 	}
 }
@@ -79,10 +105,25 @@ func (r *Rules) ofSubscription(name string, s *subscription.Spec) forward.Treatm
 }
 
 // Declared returns the subscriptions that the sections declare, each with its complete identity.
-func (r *Rules) Declared() (list []config.Declaration) {
+func (r *Rules) Declared() []config.Declaration {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	for name := range r.declared {
+	return r.served(maps.Keys(r.declared))
+}
+
+// TakeChangedDeclarations is like Declared, but returns only the subscriptions that are new since the last call, or whose
+// treatment may have changed since then.
+func (r *Rules) TakeChangedDeclarations() []config.Declaration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	list := r.served(maps.Keys(r.changed))
+	r.changed = make(map[string]struct{})
+	return list
+}
+
+// served returns the declarations with these names whose topics allow them. The caller holds r.mu.
+func (r *Rules) served(names iter.Seq[string]) (list []config.Declaration) {
+	for name := range names {
 		s, valid := subscription.Parse(name)
 		if _, serves := r.topicOf(&s); valid && serves {
 			list = append(list, config.Declaration{Spec: s, Filter: r.declared[name].Filter})

@@ -94,7 +94,7 @@ func TestLive_SnapshotOfOneQueue(t *testing.T) {
 			p.add("address", liveMobile(s.ByAddress), "")
 			p.add("peer", s.ByPeer, "- BytesIn BytesOut")
 			p.add("all peers", s.PeersAll, "- BytesIn BytesOut")
-			p.note("balances", len(s.Balances), s.Balances["q"].Received, s.Balance.Received)
+			p.note("balances", s.Balances, s.Balance.Received)
 			return s
 		}
 		wait(20)
@@ -123,7 +123,7 @@ func TestLive_SnapshotOfOneQueue(t *testing.T) {
 			peer {Container=producer User=anonymous Role=normal Open=1 Links=1 DeliveriesIn=13}
 			peer {Container=worker User=anonymous Role=normal Open=1 Links=1 DeliveriesOut=11}
 			all peers {Open=2 Links=2 DeliveriesIn=13 DeliveriesOut=11}
-			balances 1 13 13
+			balances [{q [0 0 2 0 1 0 4 3]}] 13
 			totals {Connections=2 Links=2 Stuck=4 Accepted=4 Rejected=3 Released=2 Modified=1 Ingress=13 Egress=11}
 			totals when all is settled {Accepted=7 Egress=13}
 			router {ConnectionsTotal=2 Accepted=7 Rejected=3 Released=2 Modified=1 VeryDelayed=3 Ingress=13 Egress=13}
@@ -131,7 +131,7 @@ func TestLive_SnapshotOfOneQueue(t *testing.T) {
 			peer {Container=producer User=anonymous Role=normal DeliveriesIn=13}
 			peer {Container=worker User=anonymous Role=normal DeliveriesOut=13}
 			all peers {DeliveriesIn=13 DeliveriesOut=13}
-			balances 1 13 13
+			balances [{q [0 0 2 0 1 0 7 3]}] 13
 			links []
 			peers after five minutes []`)
 	})
@@ -395,7 +395,7 @@ func TestLive_ListsPoolsAndReplyAddresses(t *testing.T) {
 		p.note("balances", st.Snapshot().Balances)
 		p.want(`
 			traffic {FromClients=2 ToClients=2 Distribution=balanced Dynamic=true Receivers=1 Balance={Received=2 Ended=[0 0 0 0 0 2 0 0]}}
-			balances map[]`)
+			balances []`)
 	})
 }
 

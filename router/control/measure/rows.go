@@ -3,6 +3,7 @@ package measure
 import (
 	"regexp"
 
+	"sluice/links"
 	"sluice/router/peer/admission"
 )
 
@@ -18,6 +19,12 @@ type Address struct {
 	Consumers, Producers, NextHops int
 	Credit                         int64 // of the consumers, left
 	Outstanding                    int64 // deliveries bound and without an outcome
+}
+
+// A Balance says how the messages of one address have ended.
+type Balance struct {
+	Name  string
+	Ended [links.Fates]uint64
 }
 
 // A Peer is what the connections of one user with one container-id measure, for

@@ -26,13 +26,12 @@ func (c *collection) balances(s *measure.Snapshot, f *folder, now time.Time) {
 	c.count(descAborted, s.Aborted)
 	c.count(descStreamFallbacks, s.StreamFallbacks)
 
-	rows := make([]Row, 0, len(s.Balances))
-	for name, b := range s.Balances {
-		if ended := sum(b.Ended[:]); ended > 0 {
-			rows = append(rows, Row{Labels: []string{label(name)}, Counters: b.Ended[:], Activity: ended, Folded: name == other})
-		}
-	}
-	shown, rest, _ := f.fold(merge(rows), s.Balance.Ended[:], now)
+	shown, rest, _ := f.fold(len(s.Balances), func(i int, r *Row) {
+		b := &s.Balances[i]
+		r.Labels = append(r.Labels, label(b.Name))
+		r.Counters = append(r.Counters, b.Ended[:]...)
+		r.Activity, r.Folded = sum(b.Ended[:]), b.Name == other
+	}, s.Balance.Ended[:], now)
 	rest.Labels = []string{other}
 	for _, r := range append(shown, rest) {
 		for fate := range links.Fates {

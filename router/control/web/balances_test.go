@@ -14,7 +14,7 @@ func TestBalancesAddUpToTheTotal(t *testing.T) {
 	rejected := func(n uint64) links.BalanceCounts {
 		return links.BalanceCounts{Received: n + 1, Ended: [links.Fates]uint64{links.FateRejected: n}}
 	}
-	s := measure.Snapshot{Balance: rejected(10), Balances: map[string]links.BalanceCounts{"busy": rejected(7), "quiet\xff": rejected(1)}}
+	s := measure.Snapshot{Balance: rejected(10), Balances: []measure.Balance{{Name: "busy", Ended: rejected(7).Ended}, {Name: "quiet\xff", Ended: rejected(1).Ended}}}
 	w := httptest.NewRecorder()
 	NewMetrics(1, func() measure.Snapshot { return s }).handler().ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", http.NoBody))
 	for _, want := range []string{

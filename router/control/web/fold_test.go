@@ -26,7 +26,7 @@ func TestFold(t *testing.T) {
 	step := func(want string, other uint64, folded int, total uint64, rows ...Row) {
 		t.Helper()
 		now = now.Add(15 * time.Second)
-		shown, o, n := f.fold(rows, []uint64{total}, now)
+		shown, o, n := foldRows(f, rows, []uint64{total}, now)
 		if got := shownAs(shown); got != want || o.Counters[0] != other || n != folded {
 			t.Errorf("shown %q, other %d, folded %d; want %q, %d, %d", got, o.Counters[0], n, want, other, folded)
 		}
@@ -50,7 +50,7 @@ func TestFoldedRows(t *testing.T) {
 	f := newFolder(10, 1)
 	hidden := row("h", 7)
 	hidden.Folded = true
-	shown, other, n := f.fold([]Row{row("a", 1), hidden}, []uint64{8}, time.Unix(0, 0))
+	shown, other, n := foldRows(f, []Row{row("a", 1), hidden}, []uint64{8}, time.Unix(0, 0))
 	if shownAs(shown) != "a=1 " || other.Counters[0] != 7 || other.Gauges[0] != 1 || n != 1 {
 		t.Error(shown, other, n)
 	}
@@ -81,7 +81,7 @@ func TestCountersNeverFall(t *testing.T) {
 		for name, n := range counts {
 			rows = append(rows, row(name, n))
 		}
-		shown, other, folded := f.fold(rows, []uint64{total}, now)
+		shown, other, folded := foldRows(f, rows, []uint64{total}, now)
 		if len(shown)+folded != len(rows) || len(shown) > 5 {
 			t.Fatalf("%d shown, %d folded of %d", len(shown), folded, len(rows))
 		}
@@ -127,9 +127,34 @@ func TestFoldKeepsUnattendedRows(t *testing.T) {
 		{[]Row{waiting("busy", 1001), row("calm", 10), row("p", 3), waiting("q", 8)}, 1022, "busy=1001 calm=10 other=18"},
 	} {
 		now = now.Add(15 * time.Second)
-		shown, other, _ := f.fold(step.rows, []uint64{step.total}, now)
+		shown, other, _ := foldRows(f, step.rows, []uint64{step.total}, now)
 		if got := fmt.Sprint(shownAs(shown), "other=", other.Counters[0]); got != step.want {
 			t.Errorf("step %d: got %q, want %q", i, got, step.want)
 		}
+	}
+}
+
+func foldRows(f *folder, rows []Row, totals []uint64, now time.Time) (shown []Row, other Row, folded int) {
+	return f.fold(len(rows), func(i int, r *Row) { *r = rows[i] }, totals, now)
+}
+
+// The busiest of many rows are found in any order, and a scrape allocates nothing for the other rows.
+func TestFoldManyRows(t *testing.T) {
+	rows := make([]Row, 5000)
+	for i := range rows {
+		rows[i] = row(fmt.Sprint(i), uint64(i))
+	}
+	rnd := rand.New(rand.NewPCG(1, 2))
+	f, now := newFolder(3, 1), time.Unix(0, 0)
+	allocations := testing.AllocsPerRun(5, func() {
+		rnd.Shuffle(len(rows), func(i, j int) { rows[i], rows[j] = rows[j], rows[i] })
+		now = now.Add(time.Second)
+		shown, other, _ := foldRows(f, rows, []uint64{0}, now)
+		if len(shown) != 3 || shown[0].Counters[0]+shown[1].Counters[0]+shown[2].Counters[0] != 3*4998 || other.Gauges[0] != 4997 {
+			t.Errorf("got %v and %v, want the last three rows", shown, other)
+		}
+	})
+	if allocations > 50 {
+		t.Errorf("%v allocations for a scrape", allocations)
 	}
 }

@@ -3,6 +3,7 @@ package web
 import (
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -16,7 +17,12 @@ const other = "other"
 const maxLabel = 128
 
 // label makes a label of a name.
-func label(name string) string { return measure.Cut(strings.ToValidUTF8(name, "\uFFFD"), maxLabel) }
+func label(name string) string {
+	if !utf8.ValidString(name) { // which is much faster than ToValidUTF8
+		name = strings.ToValidUTF8(name, "\uFFFD")
+	}
+	return measure.Cut(name, maxLabel)
+}
 
 var (
 	descAddressDel     = gauge("address_deliveries_total", "Messages received (in) and delivered (out).", "address", "direction")
@@ -48,20 +54,16 @@ var (
 
 // addresses reports the busiest addresses.
 func (c *collection) addresses(list []measure.Address, totals []uint64, f *folder, now time.Time) {
-	rows := make([]Row, len(list))
-	for i := range list {
+	shown, rest, folded := f.fold(len(list), func(i int, r *Row) {
 		a := &list[i]
-		rows[i] = Row{
-			Labels:   []string{label(a.Name)},
-			Counters: []uint64{a.In, a.Out, a.Dropped},
-			Gauges: []float64{float64(a.Waiting), float64(a.WaitingBytes), float64(a.Consumers), float64(a.Producers), float64(a.NextHops),
-				float64(a.Credit), float64(a.Outstanding), float64(a.Gate)},
-			Activity:   a.In + a.Out,
-			Folded:     a.Temporary || a.Name == other,
-			unattended: a.Waiting > 0 && a.Consumers+a.NextHops == 0,
-		}
-	}
-	shown, rest, folded := f.fold(merge(rows), totals, now)
+		r.Labels = append(r.Labels, label(a.Name))
+		r.Counters = append(r.Counters, a.In, a.Out, a.Dropped)
+		r.Gauges = append(r.Gauges, float64(a.Waiting), float64(a.WaitingBytes), float64(a.Consumers), float64(a.Producers), float64(a.NextHops),
+			float64(a.Credit), float64(a.Outstanding), float64(a.Gate))
+		r.Activity = a.In + a.Out
+		r.Folded = a.Temporary || a.Name == other
+		r.unattended = a.Waiting > 0 && a.Consumers+a.NextHops == 0
+	}, totals, now)
 	report := func(r *Row, name string) {
 		c.count(descAddressDel, r.Counters[0], name, "in")
 		c.count(descAddressDel, r.Counters[1], name, "out")
@@ -84,17 +86,13 @@ func (c *collection) addresses(list []measure.Address, totals []uint64, f *folde
 
 // peers reports the busiest peers.
 func (c *collection) peers(list []measure.Peer, all measure.Peer, f *folder, now time.Time) {
-	rows := make([]Row, len(list))
-	for i := range list {
+	shown, rest, folded := f.fold(len(list), func(i int, r *Row) {
 		p := &list[i]
-		rows[i] = Row{
-			Labels:   []string{label(p.Container), label(p.User), p.Role},
-			Counters: []uint64{p.BytesIn, p.BytesOut, p.DeliveriesIn, p.DeliveriesOut},
-			Gauges:   []float64{float64(p.Open), float64(p.Links), float64(p.Blocked), float64(p.OutgoingBytes), float64(p.RateLimited)},
-			Activity: p.BytesIn + p.BytesOut,
-		}
-	}
-	shown, rest, folded := f.fold(merge(rows), []uint64{all.BytesIn, all.BytesOut, all.DeliveriesIn, all.DeliveriesOut}, now)
+		r.Labels = append(r.Labels, label(p.Container), label(p.User), p.Role)
+		r.Counters = append(r.Counters, p.BytesIn, p.BytesOut, p.DeliveriesIn, p.DeliveriesOut)
+		r.Gauges = append(r.Gauges, float64(p.Open), float64(p.Links), float64(p.Blocked), float64(p.OutgoingBytes), float64(p.RateLimited))
+		r.Activity = p.BytesIn + p.BytesOut
+	}, []uint64{all.BytesIn, all.BytesOut, all.DeliveriesIn, all.DeliveriesOut}, now)
 	report := func(r *Row, container, user, role string) {
 		for i, d := range []*prometheus.Desc{descPeerOpen, descPeerLinks, descPeerBlocked, descPeerOut, descPeerLimited} {
 			if r.Gauges != nil {
@@ -127,32 +125,6 @@ func (c *collection) classes(list []measure.Class) {
 		c.count(descClassBytes, k.In.Bytes, k.Name, "in")
 		c.count(descClassBytes, k.Out.Bytes, k.Name, "out")
 	}
-}
-
-// merge adds up rows whose names are the same once they are labels.
-func merge(rows []Row) []Row {
-	at := make(map[string]int, len(rows))
-	merged := rows[:0]
-	for _, r := range rows {
-		key := keyOf(r.Labels)
-		i, twice := at[key]
-		if !twice {
-			at[key] = len(merged)
-			merged = append(merged, r)
-			continue
-		}
-		m := &merged[i]
-		for j, n := range r.Counters {
-			m.Counters[j] += n
-		}
-		for j, n := range r.Gauges {
-			m.Gauges[j] += n
-		}
-		m.Activity += r.Activity
-		m.unattended = m.unattended || r.unattended
-		m.Folded = m.Folded && r.Folded
-	}
-	return merged
 }
 
 func sum(list []uint64) (n uint64) {

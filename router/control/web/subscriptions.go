@@ -16,43 +16,52 @@ var (
 // matchCounts are matched, unmatched and lost messages.
 type matchCounts [3]uint64
 
+func (c *matchCounts) add(o matchCounts) {
+	for i, n := range o {
+		c[i] += n
+	}
+}
+
 // subscriptionSeries adds up subscriptions by address and share name; filters are
 // no labels. It accumulates increments, so a sum does not fall when a receiver leaves.
 type subscriptionSeries struct {
 	folder   *folder
 	byID     map[string]matchCounts // as of the last scrape
-	byLabels map[string]matchCounts
+	byLabels map[[2]string]matchCounts
 	total    matchCounts
 }
 
-// rows returns one row for each set of labels.
-func (x *subscriptionSeries) rows(list []measure.Subscription) []Row {
-	rows := make([]Row, len(list))
+// rows returns one row for each subscription. The first row with each set of labels includes their earlier counts.
+func (x *subscriptionSeries) rows(list []measure.Subscription) rowSource {
+	counts := make([]matchCounts, len(list))
 	byID := make(map[string]matchCounts, len(list))
-	for i, s := range list {
+	byLabels := make(map[[2]string]matchCounts, len(x.byLabels))
+	for i := range list {
+		s := &list[i]
 		last := x.byID[s.ID]
 		if s.Matched < last[0] || s.Unmatched < last[1] || s.Lost < last[2] { // the subscription has ended and begun again
 			last = matchCounts{}
 		}
 		byID[s.ID] = matchCounts{s.Matched, s.Unmatched, s.Lost}
-		rows[i] = Row{
-			Labels: []string{label(s.Address), label(s.Share)}, Folded: s.Temporary || s.Address == other,
-			Counters: []uint64{s.Matched - last[0], s.Unmatched - last[1], s.Lost - last[2]}, Gauges: []float64{float64(s.Receivers)},
+		counts[i] = matchCounts{s.Matched - last[0], s.Unmatched - last[1], s.Lost - last[2]}
+		x.total.add(counts[i])
+		labels := [2]string{label(s.Address), label(s.Share)}
+		all, seen := byLabels[labels]
+		if !seen {
+			counts[i].add(x.byLabels[labels])
 		}
-	}
-	rows = merge(rows)
-	byLabels := make(map[string]matchCounts, len(rows))
-	for i := range rows {
-		r, key := &rows[i], keyOf(rows[i].Labels)
-		for j, before := range x.byLabels[key] {
-			x.total[j] += r.Counters[j]
-			r.Counters[j] += before
-		}
-		r.Activity, byLabels[key] = sum(r.Counters), matchCounts(r.Counters)
+		all.add(counts[i])
+		byLabels[labels] = all
 	}
 	x.byID = byID
 	x.byLabels = byLabels
-	return rows
+	return func(i int, r *Row) {
+		s := &list[i]
+		r.Labels = append(r.Labels, label(s.Address), label(s.Share))
+		r.Counters = append(r.Counters, counts[i][:]...)
+		r.Gauges = append(r.Gauges, float64(s.Receivers))
+		r.Activity, r.Folded = sum(r.Counters), s.Temporary || s.Address == other
+	}
 }
 
 // subscriptions reports the busiest subscriptions.
@@ -60,7 +69,7 @@ func (c *collection) subscriptions(s *measure.Snapshot, x *subscriptionSeries, n
 	c.count(descUnmatched, s.Unmatched)
 	c.count(descSubscriptionLost, s.SubscriptionLost)
 	rows := x.rows(s.Subscriptions)
-	shown, rest, folded := x.folder.fold(rows, x.total[:], now)
+	shown, rest, folded := x.folder.fold(len(s.Subscriptions), rows, x.total[:], now)
 	if folded > 0 || sum(rest.Counters) > 0 {
 		rest.Labels = []string{other, ""}
 		shown = append(shown, rest)

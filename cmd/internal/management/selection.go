@@ -32,6 +32,7 @@ func (s *Selection) addTo(body map[string]any) {
 	}
 	if where != nil {
 		body["where"] = where
+		body["listed"] = false // which lets the router skip the other entities
 	}
 	if s.OrderBy != nil {
 		body["orderBy"] = anyList(s.OrderBy)

@@ -38,7 +38,7 @@ func TestSelectionInTheBodyOfAQuery(t *testing.T) {
 				Where:   []Condition{{Attributes: []string{"a"}, In: []string{"x"}, Not: true}, {Attributes: []string{"b", "c"}, Contains: []string{"y"}}},
 				OrderBy: []string{"-a"}, Top: 5,
 			},
-			map[string]any{"orderBy": []any{"-a"}, "limit": int64(5), "where": []any{
+			map[string]any{"orderBy": []any{"-a"}, "limit": int64(5), "listed": false, "where": []any{
 				map[string]any{"attributes": []any{"a"}, "in": []any{"x"}, "not": true},
 				map[string]any{"attributes": []any{"b", "c"}, "contains": []any{"y"}, "not": false},
 			}},

@@ -3,6 +3,7 @@ package stat
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -43,7 +44,7 @@ var subscriptionQuery = management.Query{
 }
 
 // unreachableQuery reads the routers that a router misses at this moment.
-var unreachableQuery = management.Query{Type: schema.Prefix + "router", Wanted: []string{"unreachableRouters"}}
+var unreachableQuery = management.Query{Type: schema.Prefix + "router", Attributes: []string{"unreachableRouters"}}
 
 // absenceQuery reads the problems that name a router which has dropped out of the mesh. They can take 20 s to appear, but
 // sluice 0.8 lacks the attribute of unreachableQuery.
@@ -85,7 +86,7 @@ type queueTotals struct {
 // combineQueues returns one row for each work queue. It fails only if no router has answered.
 func combineQueues(ctx context.Context, l *Look, routers []Router) (*management.Page, error) {
 	whole := l.Scope != nil && l.Scope.WholeMesh()
-	totals, failed := askForQueues(ctx, routers, whole)
+	totals, failed := askForQueues(ctx, routers, wordsOf(l.Filter), whole)
 	var answered []string
 	for i, r := range routers {
 		delete(totals.absent, r.ID)
@@ -110,7 +111,11 @@ func combineQueues(ctx context.Context, l *Look, routers []Router) (*management.
 	case !complete:
 		l.Notes = append(l.Notes, "only the queues, jobs and workers at "+routerList(answered)+" are counted")
 	case len(page.Rows) == 0:
-		l.Notes = append(l.Notes, "no address is a work queue; \"sluice guide work-queues\" shows how to configure one, "+
+		subject := "no address"
+		if l.Filter != "" {
+			subject = "no matching address"
+		}
+		l.Notes = append(l.Notes, subject+" is a work queue; \"sluice guide work-queues\" shows how to configure one, "+
 			"and \"sluice stat traffic --all\" shows the other addresses")
 	}
 	return page, nil
@@ -129,7 +134,7 @@ func routerList(ids []string) string {
 }
 
 // askForQueues asks all routers at the same time. It returns the error of each router. The totals omit the routers that fail.
-func askForQueues(ctx context.Context, routers []Router, findAbsent bool) (*queueTotals, []error) {
+func askForQueues(ctx context.Context, routers []Router, words []string, findAbsent bool) (*queueTotals, []error) {
 	totals := &queueTotals{
 		addresses: make(map[string]*addressTotal), sections: make(map[address.Pattern]section),
 		used: make(map[address.Pattern]bool), absent: make(map[string]bool),
@@ -137,7 +142,7 @@ func askForQueues(ctx context.Context, routers []Router, findAbsent bool) (*queu
 	failed := make([]error, len(routers))
 	var mu sync.Mutex // guards totals
 	askEach(routers, func(i int) {
-		report, err := readQueues(ctx, routers[i], findAbsent)
+		report, err := readQueues(ctx, routers[i], words, findAbsent)
 		if err != nil {
 			failed[i] = unsupported(err, "this router does not report its work queues") // Qpid Dispatch
 			return
@@ -149,8 +154,26 @@ func askForQueues(ctx context.Context, routers []Router, findAbsent bool) (*queu
 	return totals, failed
 }
 
-func readQueues(ctx context.Context, r Router, findAbsent bool) (*queueReport, error) {
-	traffic, err := readAll(ctx, r, trafficQuery)
+// wordsOf returns parts of a filter pattern that occur in the name of each queue that matches it. They also occur in each address
+// of a section that matches, which tells whether that section is in use. So they contain no wildcard and no separator.
+func wordsOf(pattern string) []string {
+	words := strings.FieldsFunc(pattern, func(r rune) bool { return strings.ContainsRune("*?#/.", r) })
+	words = slices.DeleteFunc(words, func(w string) bool { return strings.Contains("$share", strings.ToLower(w)) }) // in no attribute
+	return words[:min(len(words), maxConditions)]
+}
+
+// containing restricts a query to the rows in which each of the words occurs in one of the attributes.
+func containing(q management.Query, words []string, attributes ...string) management.Query {
+	q.Where = slices.Clone(q.Where)
+	for _, word := range words {
+		q.Where = append(q.Where, management.Condition{Attributes: attributes, Contains: []string{word}})
+	}
+	return q
+}
+
+// readQueues may leave out the queues whose names lack one of the words.
+func readQueues(ctx context.Context, r Router, words []string, findAbsent bool) (*queueReport, error) {
+	traffic, err := readAll(ctx, r, containing(trafficQuery, words, "address"))
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +185,7 @@ func readQueues(ctx context.Context, r Router, findAbsent bool) (*queueReport, e
 	for i := range sections {
 		report.sections = append(report.sections, sectionOf(&sections[i]))
 	}
-	subscriptions, err := readAll(ctx, r, subscriptionQuery)
+	subscriptions, err := readAll(ctx, r, containing(subscriptionQuery, words, "address", "share"))
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +204,8 @@ func readQueues(ctx context.Context, r Router, findAbsent bool) (*queueReport, e
 // readAbsent returns the IDs of the routers that r misses.
 func readAbsent(ctx context.Context, r Router) (ids []string, err error) {
 	self, err := readAll(ctx, r, unreachableQuery)
-	if err != nil {
+	var refused *management.StatusError
+	if unknown := errors.As(err, &refused) && refused.Code == 404; err != nil && !unknown {
 		return nil, err
 	}
 	for i := range self {

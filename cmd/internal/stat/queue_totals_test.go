@@ -22,7 +22,7 @@ func TestRowsThatAreNoQueues(t *testing.T) {
 	traffic := records("A", &management.Page{Attributes: []string{"address", "dynamic", "linkRouted"}, Rows: [][]any{
 		{"jobs", false, false}, {"reply", true, false}, {"routed", false, true}, {"(other addresses)", false, false}, {"(other topics)", false, false},
 	}})
-	totals, _ := askForQueues(t.Context(), nil, false)
+	totals, _ := askForQueues(t.Context(), nil, nil, false)
 	totals.add(&queueReport{traffic: traffic, sections: []section{{name: "invalid", isQueue: true}, {name: "#", pattern: all, isQueue: true}}})
 	if got, want := fmt.Sprint(totals.page(true).Rows), "[[jobs 0 0 0 0 <nil> 0 <nil> true]]"; got != want {
 		t.Errorf("got %s, want %s", got, want)

@@ -6,6 +6,8 @@
 //	snapshot.go  all that is measured, at one moment (package measure)
 //	network.go   the mesh, and the connections of edge routers
 //	links.go     every few seconds, what each link does and waits for
+//	link_listing.go, link_index.go
+//	             the part of the links that management asks for
 //	waits.go     why it waits, and for whom
 //	problems.go, problems_links.go, suspects.go
 //	             the snapshot in which package problems finds what is wrong

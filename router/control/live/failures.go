@@ -121,7 +121,7 @@ func (st *State) observeAddresses() (list []failures.Observation, failedAttempts
 // that have left.
 func (st *State) countAttempts(addresses []failures.Observation) {
 	attempts := make(map[string]uint64)
-	for _, row := range st.countTraffic().rows {
+	for _, row := range st.countTraffic(nil).rows {
 		if row.Balance.FailedAttempts > 0 {
 			attempts[row.Name] = endedDeliveries(row.ToClients+row.ToBrokers, row.Unsettled)
 		}

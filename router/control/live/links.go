@@ -11,6 +11,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/control/live/internal/problems"
+	"sluice/router/control/management"
 	"sluice/router/forward"
 	"sluice/router/forward/pending"
 )
@@ -72,16 +73,16 @@ type knownLink struct {
 // seen is what the last look has found.
 type seen struct {
 	links    map[transport.Link]*knownLink
-	byNumber map[uint64]*knownLink
+	byNumber linkIndex
 	// See shrink.Map.
-	mostLinks, mostNumbered int
-	lastID                  uint64 // of a link
-	looked                  time.Time
+	mostLinks int
+	lastID    uint64 // of a link
+	looked    time.Time
 
 	scans       uint64
 	connections []*Connection
 	count       int          // of all links, also those without a record
-	active      []*knownLink // that it has updated; the others are idle
+	active      []*knownLink // that it has updated and that are not idle
 
 	suspects map[*knownLink]*problems.Suspect
 	failed   map[transport.Link]failedReceiver
@@ -92,7 +93,7 @@ type seen struct {
 
 func newSeen(numberBase uint64) seen {
 	return seen{
-		links: make(map[transport.Link]*knownLink), byNumber: make(map[uint64]*knownLink), suspects: make(map[*knownLink]*problems.Suspect),
+		links: make(map[transport.Link]*knownLink), suspects: make(map[*knownLink]*problems.Suspect),
 		failed: make(map[transport.Link]failedReceiver), lastID: numberBase,
 	}
 }
@@ -253,15 +254,8 @@ func keyAt(place links.Address) string {
 
 // Links are the numbers of the links of connections with peers.
 func (st *State) Links() []uint64 {
-	st.looking.Lock()
-	defer st.looking.Unlock()
-	st.lookAtAll(time.Now())
-	list := make([]uint64, 0, len(st.seen.byNumber))
-	for id := range st.seen.byNumber {
-		list = append(list, id)
-	}
-	slices.Sort(list)
-	return list
+	ids, _ := st.FindLinks(management.LinkRange{})
+	return ids
 }
 
 // known returns what is known of a link; nil if it has not been seen yet.
@@ -276,7 +270,7 @@ func (st *State) Numbers(list []transport.Link) []uint64 {
 	st.looking.Lock()
 	defer st.looking.Unlock()
 	if slices.ContainsFunc(list, func(l transport.Link) bool { return l != nil && st.seen.links[l] == nil }) {
-		st.lookAtAll(time.Now())
+		st.scan(time.Now(), &listing{})
 	}
 	numbers := make([]uint64, len(list))
 	for i, l := range list {
@@ -291,7 +285,7 @@ func (st *State) Numbers(list []transport.Link) []uint64 {
 func (st *State) link(id uint64) (k knownLink, ok bool) {
 	st.looking.Lock()
 	defer st.looking.Unlock()
-	if e := st.seen.byNumber[id]; e != nil {
+	if e := st.seen.byNumber.find(id); e != nil {
 		return *e, true
 	}
 	return k, false

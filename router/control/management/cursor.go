@@ -32,9 +32,12 @@ func openCursor(l *list, s *selection, offset int, now time.Time) *cursor {
 		c.indexes, matched = s.apply(l)
 		c.end = len(c.indexes)
 	}
-	c.at = min(offset, c.end)
+	c.at = offset
 	if s.encoded != "" {
 		c.summary = encoding.Map{{Key: "listed", Value: int64(l.len)}, {Key: "matched", Value: int64(matched)}}
+	}
+	if s.unlisted {
+		c.summary = c.summary[1:]
 	}
 	if s.totals && l.totals != nil {
 		c.summary = append(c.summary, encoding.MapEntry{Key: "totals", Value: l.totals()})
@@ -45,11 +48,11 @@ func openCursor(l *list, s *selection, offset int, now time.Time) *cursor {
 // write adds the next count rows to a listing, or all if count is 0. Entities that have gone do not count, since
 // clients take a short page for the last.
 func (c *cursor) write(t *listing, columns []string, count int) error {
-	if c.done() {
+	if c.list == nil {
 		return nil
 	}
 	read := c.list.reader(columns)
-	for ; !c.done() && (count == 0 || t.rows < count); c.at++ {
+	for ; (count == 0 || t.rows < count) && c.hasEntry(); c.at++ {
 		i := c.at
 		if c.indexes != nil {
 			i = int(c.indexes[i])
@@ -67,7 +70,16 @@ func (c *cursor) write(t *listing, columns []string, count int) error {
 	return nil
 }
 
-func (c *cursor) done() bool { return c.at == c.end }
+// hasEntry reports whether there is an entry at the cursor. It extends the list as far as that takes.
+func (c *cursor) hasEntry() bool {
+	for c.at >= c.end && c.list.extend != nil {
+		c.list.extend()
+		c.end = c.list.len
+	}
+	return c.at < c.end
+}
+
+func (c *cursor) done() bool { return c.list == nil || (c.at >= c.end && c.list.extend == nil) }
 
 func (c *cursor) bytes() int64 {
 	if c.done() {

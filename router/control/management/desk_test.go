@@ -260,10 +260,10 @@ func TestEntitiesThatGo(t *testing.T) {
 	f := newFake(t)
 	d := NewDesk(f)
 	k, _ := d.kind("router.address")
-	row := k.row
-	k.row = func(id string, to []any) ([]any, bool) {
-		delete(f.addresses, "M0$management")
-		return row(id, to)
+	part := k.part
+	k.part = func(s *selection, rows int) *list {
+		defer delete(f.addresses, "M0$management")
+		return part(s, rows)
 	}
 	_, _, body := ask(t, d, properties("operation=QUERY, entityType=router.address"), m("attributeNames", []any{"name"}))
 	if got := show(body); got != `{attributeNames:["name"],results:[["Lqdhello"]]}` {

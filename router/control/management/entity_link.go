@@ -9,7 +9,19 @@ import (
 )
 
 func (d *Desk) linkKind() *kind {
-	k := linkGetters.indexedKind("router.link", d.router.Links, d.router.Link)
+	find := func(r LinkRange) []uint64 {
+		ids, _ := d.router.FindLinks(r)
+		return ids
+	}
+	k := linkGetters.indexedKind("router.link", func() []uint64 { return find(LinkRange{}) }, d.router.Link)
+	k.part = func(s *selection, rows int) *list { return d.linkList(k, LinkRange{Count: rows, Match: linkFilter(s)}) }
+	k.named = func(name string) (string, bool) {
+		ids := find(LinkRange{Match: func(l LinkNames) bool { return l.Name == name }})
+		if len(ids) == 0 {
+			return "", false
+		}
+		return identityOf(ids[0]), true
+	}
 	k.update = func(identity string, a attributes) error {
 		id, _ := strconv.ParseUint(identity, 10, 64)
 		switch a["adminStatus"] {
@@ -21,6 +33,39 @@ func (d *Desk) linkKind() *kind {
 		return nil
 	}
 	return k
+}
+
+// linkList lists a range of the links. Each extension at least doubles the list, so that reading it to its end takes
+// linear time.
+func (d *Desk) linkList(k *kind, r LinkRange) *list {
+	var ids []uint64
+	l := linkGetters.numberedList(k, &ids, d.router.Link)
+	l.extend = func() {
+		found, more := d.router.FindLinks(r)
+		ids = append(ids, found...)
+		l.len, l.bytes = len(ids), 8*int64(cap(ids))
+		if !more {
+			l.extend = nil
+		}
+		if len(ids) > 0 {
+			r.After, r.Count = ids[len(ids)-1], max(r.Count, len(ids))
+		}
+	}
+	l.extend()
+	return l
+}
+
+// linkFilter returns the LinkRange.Match of a selection.
+func linkFilter(s *selection) func(LinkNames) bool {
+	test := s.prefilter("name", "linkName", "owningAddr", "connectionContainer")
+	if test == nil {
+		return nil
+	}
+	var values []string
+	return func(l LinkNames) bool {
+		values = append(values[:0], l.Name, l.Name, l.Key, l.Container)
+		return test(values)
+	}
 }
 
 // linkPriority is the priority of what a link carries, the default where it

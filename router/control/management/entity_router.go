@@ -29,12 +29,8 @@ var notMeasured = map[string]bool{
 func (d *Desk) routerKind() *kind {
 	k := newKind("router")
 	k.list = func() []string { return []string{routerID} }
-	k.row = func(id string, to []any) ([]any, bool) {
+	row := func(to []any, o measure.Snapshot) []any {
 		c := d.router.Self()
-		if id != routerID && id != c.ID {
-			return nil, false
-		}
-		o := d.router.Overview()
 		changes := d.router.Changes()
 		v := routerValues(&c, &o, changes)
 		if len(changes) > 0 {
@@ -45,13 +41,39 @@ func (d *Desk) routerKind() *kind {
 			v["sectionDigests"] = digests
 		}
 		v["unreachableRouters"] = texts(d.router.UnreachableRouters())
-		return k.fill(to, routerID, v), true
+		return k.fill(to, routerID, v)
+	}
+	k.row = func(id string, to []any) ([]any, bool) {
+		if id != routerID && id != d.router.Self().ID {
+			return nil, false
+		}
+		return row(to, d.router.Overview()), true
+	}
+	k.snapshot = func() *list {
+		l := k.listOf(k.list(), func(_ int, to []any) ([]any, bool) { return k.row(routerID, to) })
+		measured := l.reader
+		unmeasured := k.listOf(k.list(), func(_ int, to []any) ([]any, bool) {
+			return row(to, measure.Snapshot{Totals: new(measure.Totals)}), true
+		}).reader
+		l.reader = func(names []string) rowReader {
+			if slices.ContainsFunc(names, needsOverview) {
+				return measured(names)
+			}
+			return unmeasured(names)
+		}
+		return l
 	}
 	k.named = func(name string) (string, bool) {
 		id := d.router.Self().ID
 		return routerID, name == id || name == "router/"+id
 	}
 	return k
+}
+
+// needsOverview reports whether an attribute of the router may need a walk over all links and addresses. Each command
+// begins by asking for some of the others.
+func needsOverview(attribute string) bool {
+	return !slices.Contains([]string{"id", "name", "identity", "type", "mode", "unreachableRouters"}, attribute)
 }
 
 func routerValues(c *config.Router, s *measure.Snapshot, changes []string) map[string]any {

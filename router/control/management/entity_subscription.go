@@ -3,13 +3,23 @@ package management
 import (
 	"errors"
 	"math"
+	"strings"
 
 	"sluice/router/control/measure"
 )
 
 // subscriptionKind lists the subscriptions. Deleting a named subscription ends it.
 func (d *Desk) subscriptionKind() *kind {
-	k := listedKind("subscription", d.router.Subscriptions, subscriptionIdentity, subscriptionValues)
+	k := listedKind("subscription", d.router.Subscriptions, subscriptionIdentity, subscriptionGetters.values)
+	k.snapshot = func() *list { return subscriptionGetters.sliceList(k, d.router.Subscriptions(), subscriptionIdentity) }
+	k.named = func(name string) (string, bool) { return name, true }
+	row := k.row
+	k.row = func(identity string, to []any) ([]any, bool) {
+		if !strings.HasPrefix(identity, "subscription/") {
+			return nil, false
+		}
+		return row(identity, to)
+	}
 	k.remove = func(identity string) error {
 		for _, s := range d.router.Subscriptions() {
 			switch {
@@ -35,17 +45,25 @@ func (d *Desk) unsubscribe(key string) error {
 
 func subscriptionIdentity(s *measure.Subscription) string { return "subscription/" + s.ID }
 
-func subscriptionValues(s *measure.Subscription) map[string]any {
-	v := map[string]any{
-		"kind": s.Kind, "address": s.Address, "key": s.Key, "share": orNil(s.Share), "container": orNil(s.Container),
-		"filter": orNil(s.Filter), "noLocal": s.NoLocal, "summaryWithheld": s.SummaryWithheld,
-		"receiverCount": uint32(s.Receivers), "waitingCount": uint32(s.Waiting), "matchedCount": s.Matched, "unmatchedCount": s.Unmatched,
-		"lostCount": s.Lost, "lifetime": orNil(string(s.Lifetime)), "holdsPublishers": when(s.Lifetime != "", s.Holds),
-		"absentSeconds": when(s.Absent, uint32(s.AbsentFor.Seconds())),
-		"endsInSeconds": when(s.EndsIn > 0, uint32(math.Ceil(s.EndsIn.Seconds()))),
-	}
-	if s.Connection != 0 {
-		v["connectionId"] = identityOf(s.Connection)
-	}
-	return v
+var subscriptionGetters = getters[measure.Subscription]{
+	"name":            func(s *measure.Subscription) any { return subscriptionIdentity(s) },
+	"identity":        func(s *measure.Subscription) any { return subscriptionIdentity(s) },
+	"kind":            func(s *measure.Subscription) any { return s.Kind },
+	"address":         func(s *measure.Subscription) any { return s.Address },
+	"key":             func(s *measure.Subscription) any { return s.Key },
+	"share":           func(s *measure.Subscription) any { return orNil(s.Share) },
+	"container":       func(s *measure.Subscription) any { return orNil(s.Container) },
+	"filter":          func(s *measure.Subscription) any { return orNil(s.Filter) },
+	"noLocal":         func(s *measure.Subscription) any { return s.NoLocal },
+	"summaryWithheld": func(s *measure.Subscription) any { return s.SummaryWithheld },
+	"receiverCount":   func(s *measure.Subscription) any { return uint32(s.Receivers) },
+	"waitingCount":    func(s *measure.Subscription) any { return uint32(s.Waiting) },
+	"matchedCount":    func(s *measure.Subscription) any { return s.Matched },
+	"unmatchedCount":  func(s *measure.Subscription) any { return s.Unmatched },
+	"lostCount":       func(s *measure.Subscription) any { return s.Lost },
+	"lifetime":        func(s *measure.Subscription) any { return orNil(string(s.Lifetime)) },
+	"holdsPublishers": func(s *measure.Subscription) any { return when(s.Lifetime != "", s.Holds) },
+	"absentSeconds":   func(s *measure.Subscription) any { return when(s.Absent, uint32(s.AbsentFor.Seconds())) },
+	"endsInSeconds":   func(s *measure.Subscription) any { return when(s.EndsIn > 0, uint32(math.Ceil(s.EndsIn.Seconds()))) },
+	"connectionId":    func(s *measure.Subscription) any { return when(s.Connection != 0, identityOf(s.Connection)) },
 }

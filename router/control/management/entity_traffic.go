@@ -1,6 +1,7 @@
 package management
 
 import (
+	"strings"
 	"time"
 
 	"sluice/amqp/clock"
@@ -10,18 +11,32 @@ import (
 )
 
 func (d *Desk) trafficKind() *kind {
-	k := listedKind("traffic", d.router.Traffic, trafficIdentity, trafficGetters.values)
-	k.named = func(name string) (string, bool) { return name, true }
+	k := newKind("traffic")
 	meter := &trafficMeter{desk: d}
-	k.snapshot = func() *list {
-		rows := d.router.Traffic()
-		return &list{
-			len: len(rows), bytes: sizeOf(rows), totals: meter.totals(rows),
-			identity: func(i int) string { return trafficIdentity(&rows[i]) },
-			reader:   trafficGetters.reader(k, func(i int) *traffic.Address { return &rows[i] }),
-		}
+	find := func(f NameFilter) *list {
+		rows, total := d.router.FindTraffic(f)
+		l := trafficGetters.sliceList(k, rows, trafficIdentity)
+		l.totals = meter.totals(rows, total)
+		return l
 	}
+	k.snapshot = func() *list { return find(nil) }
+	k.part = func(s *selection, _ int) *list { return find(s.nameFilter("address")) }
+	k.named = func(name string) (string, bool) { return name, true }
+	lookUp(k, d.trafficOf, trafficGetters.values)
 	return k
+}
+
+// trafficOf returns the entity with an identity.
+func (d *Desk) trafficOf(identity string) (a traffic.Address, ok bool) {
+	wanted, ok := strings.CutPrefix(identity, "traffic/")
+	if !ok {
+		return a, false
+	}
+	rows, _ := d.router.FindTraffic(func(name string) bool { return name == wanted })
+	if len(rows) == 0 {
+		return a, false
+	}
+	return rows[0], true
 }
 
 func trafficIdentity(a *traffic.Address) string { return "traffic/" + a.Name }

@@ -151,8 +151,6 @@ func (f *fake) Find(section, by, value string) (any, bool) {
 
 func (f *fake) Memory() *buffers.Pool                                { return nil }
 func (f *fake) Confined() bool                                       { return false }
-func (f *fake) Traffic() []traffic.Address                           { return nil }
-func (f *fake) Balance() (none links.BalanceCounts)                  { return none }
 func (f *fake) Subscriptions() []measure.Subscription                { return nil }
 func (f *fake) Refusals() []measure.Refusal                          { return nil }
 func (f *fake) LoadedCertificates() []tlsprofile.Loaded              { return nil }
@@ -261,14 +259,12 @@ func (f *fake) Problems() []measure.Problem {
 }
 func (f *fake) Unsubscribe(string) error  { return nil }
 func (f *fake) Forget(router string) bool { f.forgotten = router; return true }
-func (f *fake) Links() []uint64           { return keysOf(f.links) }
 func (f *fake) Link(id uint64) (Link, bool) {
 	f.looked++
 	l, ok := f.links[id]
 	return l, ok
 }
 func (f *fake) DetachLink(id uint64) error { delete(f.links, id); return nil }
-func (f *fake) Addresses() []string        { return keysOf(f.addresses) }
 func (f *fake) Address(key string) (Address, bool) {
 	f.looked++
 	a, ok := f.addresses[key]
@@ -518,3 +514,26 @@ func (f *fake) CreateClientRoute(replyTo string, l config.LinkRoute) (uint64, er
 }
 
 func (f *fake) ClientOf(string) uint64 { return 5 }
+
+func (f *fake) FindTraffic(NameFilter) (rows []traffic.Address, total links.BalanceCounts) {
+	return nil, total
+}
+
+func (f *fake) FindAddresses(filter NameFilter) []string {
+	return slices.DeleteFunc(keysOf(f.addresses), func(key string) bool { return !filter.Passes(key) })
+}
+
+func (f *fake) FindLinks(r LinkRange) (ids []uint64, more bool) {
+	ids = slices.DeleteFunc(keysOf(f.links), func(id uint64) bool {
+		l := f.links[id]
+		return id <= r.After || (r.Match != nil && !r.Match(LinkNames{l.Name, l.Key, l.Container}))
+	})
+	if r.Count > 0 && len(ids) >= r.Count {
+		return ids[:r.Count], true
+	}
+	return ids, false
+}
+
+func filterTraffic(rows []traffic.Address, f NameFilter) []traffic.Address {
+	return slices.DeleteFunc(slices.Clone(rows), func(a traffic.Address) bool { return !f.Passes(a.Name) })
+}

@@ -23,6 +23,9 @@ type kind struct {
 	// snapshot is list and row of one moment, for who looks at many entities. Where it is
 	// nil they are that, and row takes as long for many entities as for few.
 	snapshot func() *list
+	// part, if not nil, replaces snapshot in a QUERY of this type alone, which needs the first rows of the selection, or all
+	// if that is 0. It may leave out entities that the selection rejects, and return a list that grows (list.extend).
+	part func(s *selection, rows int) *list
 	// named returns the identity that belongs to a name. Where it is nil, rows
 	// are searched.
 	named func(name string) (string, bool)

@@ -20,6 +20,8 @@ type list struct {
 	sparse bool
 	// totals sums over all entities. It is nil for most kinds.
 	totals func() encoding.Map
+	// extend adds further entries, if there are any. It is nil once the list is complete.
+	extend func()
 }
 
 // A rowReader returns the selected attributes of entry i, or false if the entity no longer exists. The row is valid until
@@ -118,17 +120,38 @@ func (g getters[T]) indexedKind(name string, all func() []uint64, get func(uint6
 	k := indexedKind(name, all, get, g.values)
 	k.snapshot = func() *list {
 		ids := all()
-		current := new(T)
-		entry := func(i int) *T {
-			var ok bool
-			if *current, ok = get(ids[i]); !ok {
-				return nil
-			}
-			return current
-		}
-		return &list{len: len(ids), bytes: 8 * int64(cap(ids)), identity: func(i int) string { return identityOf(ids[i]) }, reader: g.reader(k, entry)}
+		return g.numberedList(k, &ids, get)
 	}
 	return k
+}
+
+// numberedList lists the entities with the given numbers. The caller may append to *ids, and then updates the list's length.
+func (g getters[T]) numberedList(k *kind, ids *[]uint64, get func(uint64) (T, bool)) *list {
+	return &list{
+		len: len(*ids), bytes: 8 * int64(cap(*ids)), identity: func(i int) string { return identityOf((*ids)[i]) },
+		reader: g.fetching(k, func(i int) (T, bool) { return get((*ids)[i]) }),
+	}
+}
+
+// fetching is like reader, for entities that are looked up when their row is read.
+func (g getters[T]) fetching(k *kind, get func(i int) (T, bool)) func([]string) rowReader {
+	current := new(T)
+	return g.reader(k, func(i int) *T {
+		var ok bool
+		*current, ok = get(i)
+		if !ok {
+			return nil
+		}
+		return current
+	})
+}
+
+// sliceList lists entities that have been looked at already.
+func (g getters[T]) sliceList(k *kind, entities []T, identity func(*T) string) *list {
+	return &list{
+		len: len(entities), bytes: sizeOf(entities), identity: func(i int) string { return identity(&entities[i]) },
+		reader: g.reader(k, func(i int) *T { return &entities[i] }),
+	}
 }
 
 // when returns v if known is true, and otherwise nil, which is encoded as null.

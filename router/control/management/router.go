@@ -49,8 +49,8 @@ type State interface {
 	// TraceConnection has every frame of one logged, or no more.
 	TraceConnection(id uint64, on bool) error
 
-	// Links are the numbers of those with peers, ascending.
-	Links() []uint64
+	// FindLinks returns the numbers of links with peers, ascending, and whether further ones may follow.
+	FindLinks(LinkRange) (ids []uint64, more bool)
 	Link(id uint64) (Link, bool)
 	// DetachLink detaches one with amqp:link:detach-forced.
 	DetachLink(id uint64) error
@@ -59,8 +59,8 @@ type State interface {
 	// a worker.
 	Unsubscribe(key string) error
 
-	// Addresses are the keys of those that a link uses, in order.
-	Addresses() []string
+	// FindAddresses returns the keys of the addresses that a link uses, in order. It omits the keys that fail the filter.
+	FindAddresses(NameFilter) []string
 	Address(key string) (Address, bool)
 
 	// Nodes are the interior routers of the network, this one first; none for a
@@ -79,10 +79,9 @@ type State interface {
 
 // Reports are the read-only views that sluice adds to the entities of Qpid Dispatch.
 type Reports interface {
-	// Traffic returns the addresses that clients and brokers use at this router, sorted by name.
-	Traffic() []traffic.Address
-	// Balance returns the outcomes of messages, summed over all addresses that the router has ever had.
-	Balance() links.BalanceCounts
+	// FindTraffic returns the addresses that clients and brokers use at this router and whose names pass the filter, sorted
+	// by name. The total has the outcomes of messages, summed over all addresses that the router has ever had.
+	FindTraffic(NameFilter) (rows []traffic.Address, total links.BalanceCounts)
 	// Subscriptions returns the named subscriptions that the router knows of, and the other subscriptions of its own clients.
 	Subscriptions() []measure.Subscription
 	// Refusals returns the recent refusals, the most frequent first.

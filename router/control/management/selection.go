@@ -1,10 +1,12 @@
 package management
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"sluice/amqp/encoding"
 	"sluice/router/control/measure"
@@ -26,6 +28,8 @@ type selection struct {
 	order  []sortKey
 	limit  int // 0: all
 	totals bool
+	// unlisted says that the client does not need the number of all entities, so the list may leave out some that fail 'where'.
+	unlisted bool
 	// encoded identifies the selection; it is empty if the request has none.
 	encoded string
 }
@@ -67,6 +71,12 @@ func parseSelection(body encoding.Map) (*selection, error) {
 			if s.totals, ok = e.Value.(bool); !ok {
 				err = badRequest("'totals' must be a boolean")
 			}
+		case "listed":
+			listed, ok := e.Value.(bool)
+			s.unlisted = !listed
+			if !ok {
+				err = badRequest("'listed' must be a boolean")
+			}
 		default:
 			continue
 		}
@@ -78,9 +88,26 @@ func parseSelection(body encoding.Map) (*selection, error) {
 	if own == nil {
 		return s, nil
 	}
-	b, err := encoding.AppendAny(nil, own)
+	b, err := encoding.AppendAny(nil, canonical(own))
 	s.encoded = string(b)
 	return s, err
+}
+
+// canonical sorts the entries of all maps in a valid selection, in place. Many clients encode a map in another order for each
+// page, and each page would then miss its cursor and list everything again.
+func canonical(v any) any {
+	switch v := v.(type) {
+	case encoding.Map:
+		slices.SortStableFunc(v, func(a, b encoding.MapEntry) int { return strings.Compare(textOf(a.Key), textOf(b.Key)) })
+		for _, e := range v {
+			canonical(e.Value)
+		}
+	case []any:
+		for _, e := range v {
+			canonical(e)
+		}
+	}
+	return v
 }
 
 func (s *selection) parseWhere(v any) error {
@@ -147,13 +174,30 @@ const maxTopic = 2 << 10
 
 // containsAny returns a test that ignores case.
 func containsAny(parts []string) func(string) bool {
-	for i := range parts {
-		parts[i] = strings.ToLower(parts[i])
+	lower := make([][]byte, len(parts))
+	for i, part := range parts {
+		lower[i] = appendLower(nil, part)
 	}
+	var scratch []byte
 	return func(s string) bool {
-		s = strings.ToLower(s)
-		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(s, part) })
+		scratch = appendLower(scratch[:0], s)
+		return slices.ContainsFunc(lower, func(part []byte) bool { return bytes.Contains(scratch, part) })
 	}
+}
+
+// appendLower appends strings.ToLower(s), for which ASCII text needs no allocation.
+func appendLower(b []byte, s string) []byte {
+	for i := range len(s) {
+		c := s[i]
+		if c >= utf8.RuneSelf {
+			return append(b, strings.ToLower(s[i:])...)
+		}
+		if 'A' <= c && c <= 'Z' {
+			c += 'a' - 'A'
+		}
+		b = append(b, c)
+	}
+	return b
 }
 
 func (s *selection) parseOrder(v any) error {
@@ -184,9 +228,9 @@ func (s *selection) column(name string) int {
 	return slices.Index(s.names, name)
 }
 
-func (c *condition) holds(row []any) bool {
+func (c *condition) holds(textAt func(column int) string) bool {
 	for _, column := range c.columns {
-		if s := matchedText(row[column]); s != "" && c.test(s) {
+		if s := textAt(column); s != "" && c.test(s) {
 			return !c.negated
 		}
 	}
@@ -270,7 +314,8 @@ func (s *selection) apply(l *list) (indexes []int32, matched int) {
 	read := l.reader(s.names)
 	for i := range l.len {
 		row, ok := read(i)
-		if !ok || slices.ContainsFunc(s.where, func(c condition) bool { return !c.holds(row) }) {
+		textAt := func(column int) string { return matchedText(row[column]) }
+		if !ok || slices.ContainsFunc(s.where, func(c condition) bool { return !c.holds(textAt) }) {
 			continue
 		}
 		matched++

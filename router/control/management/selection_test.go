@@ -11,6 +11,7 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/buffers"
+	"sluice/links"
 	"sluice/router/forward/traffic"
 )
 
@@ -25,14 +26,14 @@ type crowded struct {
 
 func (c *crowded) Memory() *buffers.Pool { return c.pool }
 
-func (c *crowded) Traffic() []traffic.Address {
+func (c *crowded) FindTraffic(f NameFilter) (rows []traffic.Address, total links.BalanceCounts) {
 	c.listed++
-	return slices.Clone(c.rows)
+	return filterTraffic(c.rows, f), total
 }
 
-func (c *crowded) Addresses() (keys []string) {
+func (c *crowded) FindAddresses(f NameFilter) (keys []string) {
 	c.listed++
-	for _, row := range c.rows {
+	for _, row := range filterTraffic(c.rows, f) {
 		keys = append(keys, row.Name)
 	}
 	return keys

@@ -31,7 +31,7 @@ type reading struct {
 }
 
 // totals returns list.totals for rows that are sorted by name.
-func (m *trafficMeter) totals(rows []traffic.Address) func() encoding.Map {
+func (m *trafficMeter) totals(rows []traffic.Address, total links.BalanceCounts) func() encoding.Map {
 	return func() encoding.Map {
 		lost := m.advance(rows)
 		var waiting, unsettled uint64
@@ -44,7 +44,7 @@ func (m *trafficMeter) totals(rows []traffic.Address) func() encoding.Map {
 			{Key: "fromBrokers", Value: m.sum.FromBrokers}, {Key: "toBrokers", Value: m.sum.ToBrokers},
 			{Key: "waiting", Value: waiting}, {Key: "unsettled", Value: unsettled},
 		}
-		totals = append(totals, m.balance()...)
+		totals = append(totals, balanceTotals(total)...)
 		if lost {
 			totals = append(totals, encoding.Map{{Key: "incomplete", Value: true}}...)
 		}
@@ -52,9 +52,8 @@ func (m *trafficMeter) totals(rows []traffic.Address) func() encoding.Map {
 	}
 }
 
-// balance returns the router's own totals of message outcomes, which need no readings.
-func (m *trafficMeter) balance() encoding.Map {
-	sum := m.desk.router.Balance()
+// balanceTotals returns the router's own totals of message outcomes, which need no readings.
+func balanceTotals(sum links.BalanceCounts) encoding.Map {
 	totals := encoding.Map{{Key: "underWay", Value: uint64(sum.UnderWay())}}
 	for f := range links.Fates {
 		totals = append(totals, encoding.Map{{Key: f.String(), Value: sum.Ended[f]}}...)

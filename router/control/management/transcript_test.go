@@ -155,11 +155,13 @@ func (*reporting) Overview() measure.Snapshot {
 	}
 }
 
-func (*reporting) Balance() links.BalanceCounts { return testBalance() }
+func (r *reporting) FindTraffic(f NameFilter) ([]traffic.Address, links.BalanceCounts) {
+	return filterTraffic(r.traffic, f), testBalance()
+}
+
 func (*reporting) SectionDigests() map[string]string {
 	return map[string]string{"listener extra": "d1"}
 }
-func (r *reporting) Traffic() []traffic.Address  { return r.traffic }
 func (r *reporting) Problems() []measure.Problem { return r.problems }
 func (r *reporting) Changes() []string           { return r.changes }
 func (r *reporting) LinkRoutes() []LinkRoute     { return slices.Clone(r.linkRoutes) }

@@ -9,6 +9,7 @@
 //	link_listing.go, link_index.go
 //	             the part of the links that management asks for
 //	waits.go     why it waits, and for whom
+//	address_facts.go  the parts of that which all senders of an address share
 //	problems.go, problems_links.go, suspects.go
 //	             the snapshot in which package problems finds what is wrong
 //	slow_subscribers.go, dominant_senders.go, interruptions.go, sites.go, reload.go, typos.go

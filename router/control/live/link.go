@@ -48,7 +48,7 @@ func (st *State) Link(id uint64) (v management.Link, ok bool) {
 			v.WaitsForPeer = []string{stream.peer.name()}
 		}
 	default:
-		v.WaitsForAddress, v.WaitsForPeer = key, st.whom(&k, key, (*Connection).name)
+		v.WaitsForAddress, v.WaitsForPeer = key, st.peersOf(&k, key)
 	}
 	return v, ok
 }

@@ -84,6 +84,8 @@ type seen struct {
 	count       int          // of all links, also those without a record
 	active      []*knownLink // that it has updated and that are not idle
 
+	facts addressFacts
+
 	suspects map[*knownLink]*problems.Suspect
 	failed   map[transport.Link]failedReceiver
 

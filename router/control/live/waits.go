@@ -100,11 +100,14 @@ func (st *State) deadLetterWait(k *knownLink, waits string) (*forward.Address, s
 		}
 	}
 	// While the dead-letter address is full, the jobs that were given up fill their queue, which holds up all its senders.
-	a := st.addressOf(k.key())
-	if a == nil || !slices.Contains([]string{forAddress, forCredit, forReceiver, forReceivers}, waits) {
+	if !slices.Contains([]string{forAddress, forCredit, forReceiver, forReceivers}, waits) {
 		return nil, ""
 	}
-	queue := a.Preview().WorkQueue()
+	a := st.addressOf(k.key())
+	if a == nil {
+		return nil, ""
+	}
+	queue := st.seen.facts.workQueue(a)
 	if queue == nil || !queue.DeadLettersWait {
 		return nil, ""
 	}
@@ -170,9 +173,9 @@ func (st *State) pendingFor(t *links.Outstanding, a *forward.Address) string {
 		waits = a.View().Waiting > 0
 	}
 	switch {
-	case waits && a != nil && !a.Takes(), awaitedSubscription(a) != nil:
+	case waits && a != nil && !a.Takes(), st.seen.facts.awaitedSubscription(a) != nil:
 		return forReceiver
-	case waits && a != nil && a.Measure().Credit > 0:
+	case waits && a != nil && st.seen.facts.receiverCredit(a) > 0:
 		return forReceivers
 	case waits:
 		return forCredit

@@ -18,11 +18,14 @@ func SubscriptionID(key string) string { return "shared/" + Digest(key) }
 // absentSubscriptions finds the durable and declared subscriptions whose jobs wait because they have no worker. The grace period
 // counts from the departure of the last worker, so a short deployment is no problem.
 func absentSubscriptions(s *Snapshot) (list []finding) {
-	for _, a := range s.Absences {
-		describe := func() measure.Problem { return s.absentSubscription(a) }
-		list = append(list, finding{key: SubscriptionID(a.Key), since: s.Now.Add(-a.For), describe: describe})
+	list = make([]finding, len(s.Absences))
+	for i := range s.Absences {
+		a := &s.Absences[i]
+		list[i] = finding{key: SubscriptionID(a.Key), since: s.Now.Add(-a.For), describe: func() measure.Problem { return s.absentSubscription(*a) }}
 	}
-	return sortedByKey(list)
+	// This is the final order. The Tracker's stable sort would take much longer for thousands.
+	slices.SortFunc(list, func(a, b finding) int { return cmp.Or(a.since.Compare(b.since), strings.Compare(a.key, b.key)) })
+	return list
 }
 
 func (s *Snapshot) absentSubscription(a Absence) measure.Problem {

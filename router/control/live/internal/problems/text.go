@@ -2,6 +2,7 @@ package problems
 
 import (
 	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"net"
 	"strings"
@@ -66,7 +67,10 @@ func withPattern(command, name string) string {
 func Short(name string) string { return measure.Cut(name, MaxName) }
 
 // Digest returns a short hash of a name that a client chose.
-func Digest(name string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(name))) }
+func Digest(name string) string {
+	sum := sha256.Sum256([]byte(name))
+	return hex.EncodeToString(sum[:8])
+}
 
 func errorText(text string) string {
 	return measure.Cut(strings.ReplaceAll(text, "\n", "; "), maxError)

@@ -2,6 +2,7 @@ package table
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"time"
 )
@@ -45,7 +46,7 @@ func Rate(perSecond float64) string {
 	case perSecond < 100 && perSecond > -100:
 		return strconv.FormatFloat(perSecond, 'f', 1, 64)
 	}
-	return Count(int64(perSecond + 0.5))
+	return Count(int64(math.Round(perSecond)))
 }
 
 // Age returns a time in its two largest units: 7s, 4m05s, 3h04m, 12d06h.

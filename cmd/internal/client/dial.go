@@ -75,7 +75,7 @@ func (t *target) open(ctx context.Context, meter *Meter, inbox *Inbox, opts *goa
 		err = t.login(ctx, m)
 	}
 	if err == nil {
-		conn, err = goamqp.NewConn(ctx, inbox.intercept(m), opts)
+		conn, err = goamqp.NewConn(ctx, inbox.intercept(guardHandles(m)), opts)
 	}
 	if err != nil {
 		socket.Close()

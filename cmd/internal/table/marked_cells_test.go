@@ -10,7 +10,7 @@ func TestShortenedMarkedTextEndsItsColour(t *testing.T) {
 }
 
 func TestPrecisionOfRates(t *testing.T) {
-	for rate, want := range map[float64]string{9.5: "9.50", 10: "10.0", 100: "100", -9.5: "-9.50", -10: "-10.0"} {
+	for rate, want := range map[float64]string{9.5: "9.50", 10: "10.0", 100: "100", -9.5: "-9.50", -10: "-10.0", -100: "-100", -100.6: "-101"} {
 		if got := Rate(rate); got != want {
 			t.Errorf("%v: got %s, want %s", rate, got, want)
 		}

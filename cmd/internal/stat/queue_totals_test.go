@@ -28,3 +28,14 @@ func TestRowsThatAreNoQueues(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestWordsOfAQueueFilter(t *testing.T) {
+	for pattern, want := range map[string]string{
+		"": "[]", "/jobs/77": "[jobs 77]", "jobs/#": "[jobs]", "*eu.mail?": "[eu mail]", "$Share/billing/orders": "[billing orders]",
+		"1/2/3/4/5/6/7": "[1 2 3 4 5 6]",
+	} {
+		if got := fmt.Sprint(wordsOf(pattern)); got != want {
+			t.Errorf("%q: got %s, want %s", pattern, got, want)
+		}
+	}
+}

@@ -213,12 +213,11 @@ func TestIsFinishedReply(t *testing.T) {
 		c.Ended[links.FateAccepted], c.Ended[links.FateRejected] = delivered, rejected
 		return c
 	}
-	const reply = "_topo/0/A/temp.1"
-	if !isFinishedReply(reply, counts(1, 1, 0, 0)) || isFinishedReply("q", counts(1, 1, 0, 0)) {
-		t.Error("only a reply address is finished after one message")
+	if !isFinishedReply(counts(1, 1, 0, 0)) {
+		t.Error("a reply address is finished after one message")
 	}
 	for _, c := range []*links.BalanceCounts{counts(2, 2, 0, 0), counts(1, 0, 0, 0), counts(1, 0, 1, 0), counts(1, 1, 0, 1)} {
-		if isFinishedReply(reply, c) {
+		if isFinishedReply(c) {
 			t.Errorf("%+v is left out", c)
 		}
 	}

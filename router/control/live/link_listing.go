@@ -23,6 +23,9 @@ type listing struct {
 func (st *State) FindLinks(r management.LinkRange) (ids []uint64, more bool) {
 	st.looking.Lock()
 	defer st.looking.Unlock()
+	if r.Count > 0 {
+		r.Count += len(st.seen.active) // each scan updates these anyway, so small ranges would repeat much work
+	}
 	l := &listing{LinkRange: r, missing: r.Count}
 	if r.Count > 0 {
 		l.recorded = make(map[*Connection][]*transport.Endpoint)

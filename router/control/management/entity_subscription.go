@@ -10,8 +10,12 @@ import (
 
 // subscriptionKind lists the subscriptions. Deleting a named subscription ends it.
 func (d *Desk) subscriptionKind() *kind {
-	k := listedKind("subscription", d.router.Subscriptions, subscriptionIdentity, subscriptionGetters.values)
-	k.snapshot = func() *list { return subscriptionGetters.sliceList(k, d.router.Subscriptions(), subscriptionIdentity) }
+	all := func() []measure.Subscription { return d.router.FindSubscriptions(nil) }
+	k := listedKind("subscription", all, subscriptionIdentity, subscriptionGetters.values)
+	k.snapshot = func() *list { return subscriptionGetters.sliceList(k, all(), subscriptionIdentity) }
+	k.part = func(s *selection, _ int) *list {
+		return subscriptionGetters.sliceList(k, d.router.FindSubscriptions(subscriptionFilter(s)), subscriptionIdentity)
+	}
 	k.named = func(name string) (string, bool) { return name, true }
 	row := k.row
 	k.row = func(identity string, to []any) ([]any, bool) {
@@ -21,7 +25,7 @@ func (d *Desk) subscriptionKind() *kind {
 		return row(identity, to)
 	}
 	k.remove = func(identity string) error {
-		for _, s := range d.router.Subscriptions() {
+		for _, s := range all() {
 			switch {
 			case subscriptionIdentity(&s) != identity:
 			case s.Share == "":
@@ -33,6 +37,19 @@ func (d *Desk) subscriptionKind() *kind {
 		return ErrNotFound
 	}
 	return k
+}
+
+// subscriptionFilter returns the argument of FindSubscriptions for a selection.
+func subscriptionFilter(s *selection) func(*measure.Subscription) bool {
+	test := s.prefilter("kind", "key", "address", "share", "container", "filter")
+	if test == nil {
+		return nil
+	}
+	var values []string
+	return func(s *measure.Subscription) bool {
+		values = append(values[:0], s.Kind, s.Key, s.Address, s.Share, s.Container, s.Filter)
+		return test(values)
+	}
 }
 
 func (d *Desk) unsubscribe(key string) error {

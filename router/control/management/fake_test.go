@@ -151,7 +151,6 @@ func (f *fake) Find(section, by, value string) (any, bool) {
 
 func (f *fake) Memory() *buffers.Pool                                { return nil }
 func (f *fake) Confined() bool                                       { return false }
-func (f *fake) Subscriptions() []measure.Subscription                { return nil }
 func (f *fake) Refusals() []measure.Refusal                          { return nil }
 func (f *fake) LoadedCertificates() []tlsprofile.Loaded              { return nil }
 func (f *fake) UnreachableRouters() []string                         { return nil }
@@ -537,3 +536,5 @@ func (f *fake) FindLinks(r LinkRange) (ids []uint64, more bool) {
 func filterTraffic(rows []traffic.Address, f NameFilter) []traffic.Address {
 	return slices.DeleteFunc(slices.Clone(rows), func(a traffic.Address) bool { return !f.Passes(a.Name) })
 }
+
+func (f *fake) FindSubscriptions(func(*measure.Subscription) bool) []measure.Subscription { return nil }

@@ -14,7 +14,7 @@ type LinkNames struct{ Name, Key, Container string }
 // A LinkRange is a part of the list of links. The zero value is the whole list.
 type LinkRange struct {
 	After uint64 // only links with a greater number
-	Count int    // at most this many; 0 for all
+	Count int    // how many are needed, although the router may return more; 0 for all
 	// Match, if not nil, chooses links by name. It is called under the lock of the link's connection. After and Count must be 0.
 	Match func(LinkNames) bool
 }

@@ -101,3 +101,14 @@ func FuzzAppendLower(f *testing.F) {
 type withoutOverview struct{ *fake }
 
 func (withoutOverview) Overview() measure.Snapshot { panic("the whole router is measured") }
+
+func TestSubscriptionFilterReadsEachName(t *testing.T) {
+	row := measure.Subscription{Kind: "1", Key: "2", Address: "3", Share: "4", Container: "5", Filter: "6"}
+	for _, name := range []string{"kind", "key", "address", "share", "container", "filter"} {
+		value := subscriptionGetters[name](&row)
+		s, _ := parseSelection(m("listed", false, "where", []any{m("attributes", []any{name}, "in", []any{value})}))
+		if match := subscriptionFilter(s); !match(&row) || match(new(measure.Subscription)) {
+			t.Errorf("the condition does not read %s", name)
+		}
+	}
+}

@@ -82,8 +82,10 @@ type Reports interface {
 	// FindTraffic returns the addresses that clients and brokers use at this router and whose names pass the filter, sorted
 	// by name. The total has the outcomes of messages, summed over all addresses that the router has ever had.
 	FindTraffic(NameFilter) (rows []traffic.Address, total links.BalanceCounts)
-	// Subscriptions returns the named subscriptions that the router knows of, and the other subscriptions of its own clients.
-	Subscriptions() []measure.Subscription
+	// FindSubscriptions returns the named subscriptions that the router knows of, and the other subscriptions of its own clients.
+	// It may omit those for which match, unless that is nil, returns false. Match may read Kind, Key, Address, Share, Container and
+	// Filter.
+	FindSubscriptions(match func(*measure.Subscription) bool) []measure.Subscription
 	// Refusals returns the recent refusals, the most frequent first.
 	Refusals() []measure.Refusal
 	// LoadedCertificates returns the certificates of all TLS profiles.

@@ -128,7 +128,7 @@ func (*reporting) Refusals() []measure.Refusal {
 	}, {Kind: "link", Rule: "sources", Others: true}}
 }
 
-func (*reporting) Subscriptions() []measure.Subscription {
+func (*reporting) FindSubscriptions(func(*measure.Subscription) bool) []measure.Subscription {
 	return []measure.Subscription{{
 		ID: "1", Kind: "shared", Key: "M0k", Address: "t/*", Share: "pool", Filter: "a = 1", NoLocal: true, Container: "app",
 		Connection: 5, Receivers: 1, Waiting: 2, Matched: 3, Unmatched: 4, Lost: 6,

@@ -1,7 +1,6 @@
 package table
 
 import (
-	"cmp"
 	"reflect"
 	"slices"
 
@@ -13,9 +12,12 @@ import (
 func (t *Table) Walk(f func(*forward.Address)) {
 	list := make([]*forward.Address, 0, t.Len())
 	t.All(func(a *forward.Address) { list = append(list, a) })
-	place := func(a *forward.Address) uintptr { return reflect.ValueOf(a).Pointer() }
-	slices.SortFunc(list, func(a, b *forward.Address) int { return cmp.Compare(place(a), place(b)) })
-	for _, a := range list {
-		f(a)
+	order := make([]uint64, len(list)) // 32 bits of the location above the index, because plain integers sort fastest
+	for i, a := range list {
+		order[i] = uint64(reflect.ValueOf(a).Pointer()>>8)<<32 | uint64(i)
+	}
+	slices.Sort(order)
+	for _, o := range order {
+		f(list[uint32(o)])
 	}
 }

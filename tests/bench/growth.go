@@ -29,6 +29,7 @@ var growthSteps = []struct {
 	{"mesh", true, (*growth).mesh},
 	{"polling worker", false, (*growth).pollingWorker},
 	{"new receiver", true, (*growth).newReceiver},
+	{"declared subscriptions", false, (*growth).declaredSubscriptions},
 	{"stat traffic", false, (*growth).statTraffic},
 	{"console", false, (*growth).console},
 	{"remote addresses", true, (*growth).remoteAddresses},

@@ -146,6 +146,7 @@ type deployment struct {
 	workQueue       bool   // its configuration has a work queue section, which only sluice knows
 	groups          bool   // that section has messageGroups
 	largeFrames     bool   // its listeners for clients accept frames of 64 KiB
+	declared        int    // the number of subscriptions that its configuration declares
 	gomaxprocs      int    // 0 to inherit it
 	ingress, egress string // where senders and receivers connect
 	policy          policy
@@ -199,7 +200,7 @@ func (d *deployment) startNodes(ctx context.Context, parent string, top topology
 	if err != nil {
 		return err
 	}
-	n := node{topology: top, topics: d.topics, workQueue: d.workQueue, groups: d.groups, largeFrames: d.largeFrames, policy: d.policy, dir: d.dir, port: ports[0], meshPort: ports[1]}
+	n := node{topology: top, topics: d.topics, workQueue: d.workQueue, groups: d.groups, largeFrames: d.largeFrames, policy: d.policy, declared: d.declared, dir: d.dir, port: ports[0], meshPort: ports[1]}
 	if top == singleTLS {
 		if d.tls, err = writeCertificate(n.certFile(), n.keyFile()); err != nil {
 			return err

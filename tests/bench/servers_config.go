@@ -24,6 +24,7 @@ type node struct {
 	workQueue   bool
 	groups      bool
 	largeFrames bool
+	declared    int
 	policy      policy
 	dir         string
 	port        int   // for clients
@@ -84,9 +85,13 @@ func (n *node) routerConfig() string {
 	if n.topics {
 		endpoints += entity("address", "prefix: topic", "distribution: topic")
 	}
+	var declared strings.Builder
+	for i := range n.declared {
+		declared.WriteString(entity("address", fmt.Sprintf("pattern: $share/s%d/topic/%[1]d", i)))
+	}
 	return entity("router", fmt.Sprint("id: R", n.port), "mode: "+mode, fmt.Sprint("workerThreads: ", runtime.NumCPU())) +
 		entity("log", "module: DEFAULT", "enable: warning+") +
-		entity("address", "prefix: multicast", "distribution: multicast") + endpoints
+		entity("address", "prefix: multicast", "distribution: multicast") + endpoints + declared.String()
 }
 
 func (n *node) natsConfig() string {

@@ -27,7 +27,7 @@ func (g *growth) pollingWorker() error {
 	return nil
 }
 
-// pollCost returns the routers' mean CPU time for one job, in µs.
+// pollCost returns the routers' mean CPU time for one job in µs, after subtracting the CPU time of the idle routers.
 func (g *growth) pollCost(top topology, producers int) (float64, error) {
 	d := &deployment{server: g.server, workQueue: true}
 	defer d.stop()
@@ -56,15 +56,19 @@ func (g *growth) pollCost(top topology, producers int) (float64, error) {
 		return 0, err
 	}
 	g.pause(time.Second)
-	jobs := g.size(200, 2)
+	idle := g.idleShare(d, 2*time.Second)
+	jobs := g.size(60, 2)
 	before, _ := d.usage()
+	start := time.Now()
 	for range jobs {
+		g.pause(50 * time.Millisecond) // so that the other router learns that the worker has left
 		if err := poll(); err != nil {
 			return 0, errors.Join(err, t.err())
 		}
 	}
 	after, _ := d.usage()
-	return float64((after - before).Microseconds()) / float64(jobs), t.err()
+	cpu := max(after-before-time.Duration(idle*float64(time.Since(start))), 0)
+	return float64(cpu.Microseconds()) / float64(jobs), t.err()
 }
 
 // newPoller connects a producer and a worker. The function that it returns sends one job, for which the worker attaches and

@@ -8,21 +8,29 @@ import (
 // A policy limits the addresses to which clients may send. The zero value is no policy.
 type policy struct {
 	prefixes int  // entries in the list of targets, of which only the last matches
-	perUser  bool // the entries that do not match contain ${user}
+	perUser  bool // the entries contain ${user}
 }
 
-// config returns the sections of p for a router whose addresses begin with prefix.
-func (p policy) config(prefix string) string {
+// addressPrefix returns the text with which an address must begin for p to allow it.
+func (p policy) addressPrefix() string {
 	if p.prefixes == 0 {
 		return ""
 	}
-	format := "%s/dept%d/*,"
-	if p.perUser {
-		format = "%s/dept%d/${user}/*,"
+	return fmt.Sprintf("dept%d/anonymous/", p.prefixes-1)
+}
+
+// config returns the sections of p.
+func (p policy) config() string {
+	if p.prefixes == 0 {
+		return ""
 	}
-	var targets strings.Builder
-	for i := range p.prefixes - 1 {
-		fmt.Fprintf(&targets, format, prefix, i)
+	user := "anonymous"
+	if p.perUser {
+		user = "${user}"
+	}
+	targets := make([]string, p.prefixes)
+	for i := range targets {
+		targets[i] = fmt.Sprintf("dept%d/%s/*", i, user)
 	}
 	return fmt.Sprintf(`policy {
   enableVhostPolicy: yes
@@ -31,8 +39,8 @@ vhost {
   hostname: $default
   allowUnknownUser: yes
   groups: {
-    "$default": {"remoteHosts": "*", "allowAnonymousSender": true, "sources": "*", "targets": "%s%s*"}
+    "$default": {"remoteHosts": "*", "allowAnonymousSender": true, "sources": "*", "targets": "%s"}
   }
 }
-`, &targets, prefix)
+`, strings.Join(targets, ","))
 }

@@ -158,7 +158,7 @@ type deployment struct {
 
 // address returns the names under which senders and receivers use address i.
 func (d *deployment) address(i int, multicast bool) (target, source string) {
-	name := fmt.Sprintf("bench%s.%d", filepath.Base(d.dir), i)
+	name := fmt.Sprintf("%sbench%s.%d", d.policy.addressPrefix(), filepath.Base(d.dir), i)
 	switch {
 	case d.kind == rabbitMQServer && multicast:
 		return "/exchanges/amq.topic/" + name, "/topic/" + name

@@ -81,7 +81,7 @@ func (n *node) routerConfig() string {
 		}
 		endpoints += entity("address", "prefix: bench"+filepath.Base(n.dir), setting)
 	}
-	endpoints += n.policy.config("bench" + filepath.Base(n.dir))
+	endpoints += n.policy.config()
 	if n.topics {
 		endpoints += entity("address", "prefix: topic", "distribution: topic")
 	}

@@ -1,8 +1,7 @@
 package forward
 
 import (
-	"hash/maphash"
-	"maps"
+	"slices"
 	"time"
 
 	"sluice/amqp"
@@ -11,24 +10,34 @@ import (
 
 // Other routers report their backlogs only after they have learned that the address has a receiver here. A receiver that
 // drains its link as soon as it has attached, as receiveNoWait of JMS does, would therefore find a full queue empty. At a
-// work queue and behind a waypoint, such a drain waits for the reports.
+// work queue and behind a waypoint, such a drain waits for the reports, until reportTimeout at the latest.
 //
-// Many programs attach a new receiver for each poll, and ask several queues in turn. So when the wait at a work queue has
-// found nothing, it is not repeated for emptyQueueTime. The methods need the lock of the address.
+// At a work queue, an interior router ends the wait when a survey finds that no job is to come. An edge router forwards the drain to
+// its interior router, and ends the wait with the answer. The methods need the lock of the address.
 
-const (
-	emptyQueueTime = int64(30 * time.Second)
-	// maxEmptyQueues bounds the queues that one ActiveSet remembers. Each first poll at a further queue waits.
-	maxEmptyQueues = 1024
-)
+// A reportWait is the wait of a new receiver for the reports of other routers.
+type reportWait struct {
+	deadline int64
+	survey   survey
+	// asksRouters says that interior routers have yet to learn of the address. Otherwise it is new only to an edge router.
+	asksRouters bool
+}
 
 // reportTimeout is how long other routers may take to learn of a receiver and report their backlogs, if rtt is the longest
 // round-trip time that this router knows. The constant part covers the parts of a path that it does not know.
 func reportTimeout(rtt int64) int64 { return int64(500*time.Millisecond) + 2*rtt }
 
+// reportsBy returns when the wait for reports ends at the latest, or 0 if there is none.
+func (c *remoteCredit) reportsBy() int64 {
+	if c == nil || c.reports == nil {
+		return 0
+	}
+	return c.reports.deadline
+}
+
 // expectReports is called when the address gets a receiver that other routers have yet to learn of. It starts the wait for
-// their reports.
-func (a lockedAddress) expectReports(by *transport.Conn) {
+// their reports. The argument first says that the address has had no other receiver here.
+func (a lockedAddress) expectReports(first bool, by *transport.Conn) {
 	h := a.hooks()
 	var rtt int64
 	switch {
@@ -41,16 +50,19 @@ func (a lockedAddress) expectReports(by *transport.Conn) {
 	default: // a standalone router
 		return
 	}
-	if (a.behindWaypoint() && a.remote.knowsBroker()) || h.Active.wasEmpty(a.Key, now(by)) {
+	isCutOff := h.Beyond != nil && len(h.Beyond.Ways()) == 0
+	if (a.behindWaypoint() && a.remote.knowsBroker()) || (isCutOff && !a.behindWaypoint()) {
 		return
 	}
-	a.useRemote().reportsBy = now(by) + reportTimeout(rtt)
+	c := a.useRemote()
+	asksRouters := first || (now(by) < c.reportsBy() && c.reports.asksRouters)
+	c.reports = &reportWait{deadline: now(by) + reportTimeout(rtt), asksRouters: asksRouters}
 }
 
-// awaitsReports reports whether the drain of dest has to wait until reportsBy. Behind a waypoint, the wait ends as soon as the
+// awaitsReports reports whether the drain of dest has to wait for reports. Behind a waypoint, the wait ends as soon as the
 // broker is known. At a work queue, it ends with the receiver's first job.
 func (c *remoteCredit) awaitsReports(dest *Destination) bool {
-	if dest.drainAt >= c.reportsBy {
+	if dest.drainAt >= c.reportsBy() {
 		return false
 	}
 	if c.host.behindWaypoint() {
@@ -59,38 +71,22 @@ func (c *remoteCredit) awaitsReports(dest *Destination) bool {
 	return dest.bound == amqp.FirstSerial
 }
 
-// endFirstPoll is called when the drain of dest is complete. It records a work queue at which the drain has waited in vain.
-func (a lockedAddress) endFirstPoll(dest *Destination) {
-	c, set := a.remote, a.hooks().Active
-	if c == nil || set == nil || a.behindWaypoint() {
+// surveyReports advances the survey of an interior router while a drain waits for reports, and ends the wait if no job is to come.
+func (a lockedAddress) surveyReports() {
+	c := a.remote
+	if a.hooks().Beyond != nil || a.behindWaypoint() || !slices.ContainsFunc(c.draining, c.awaitsReports) {
 		return
 	}
-	if at := now(nil); c.awaitsReports(dest) && at >= c.reportsBy {
-		set.noteEmpty(a.Key, at)
+	if c.reports.survey.advance(a, c.reports.asksRouters) != nil {
+		c.reports = nil
 	}
 }
 
-// emptyQueues holds the times at which first polls have found work queues empty, by the hash of the address's key. It
-// outlives the addresses, which end with their last link.
-type emptyQueues map[uint64]int64
-
-var emptyQueueSeed = maphash.MakeSeed()
-
-func (s *ActiveSet) noteEmpty(key string, now int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.emptyQueues == nil {
-		s.emptyQueues = make(emptyQueues)
+// endReportWait is called with each offer of the source. It ends the wait for reports at a work queue if the source is the uplink and
+// has answered a drain. Qpid Dispatch is sent none, so the wait then ends as soon as its link is attached.
+func (s *source) endReportWait(drained bool) {
+	peer := s.link.Peer()
+	if peer.ByNeed && !s.remote.host.behindWaypoint() && (drained || !peer.Sluice) {
+		s.remote.reports = nil
 	}
-	maps.DeleteFunc(s.emptyQueues, func(_ uint64, at int64) bool { return now-at >= emptyQueueTime })
-	if len(s.emptyQueues) < maxEmptyQueues {
-		s.emptyQueues[maphash.String(emptyQueueSeed, key)] = now
-	}
-}
-
-func (s *ActiveSet) wasEmpty(key string, now int64) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	at, found := s.emptyQueues[maphash.String(emptyQueueSeed, key)]
-	return found && now-at < emptyQueueTime
 }

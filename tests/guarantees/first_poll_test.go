@@ -87,32 +87,27 @@ func TestFirstPollBesideABusyWorker(t *testing.T) {
 	})
 }
 
+// An empty queue is answered within a few round trips, and the answer says nothing about the next poll.
 func TestFirstPollOfAnEmptyQueue(t *testing.T) {
-	for routers, wait := range map[string]time.Duration{"A": 0, "A-B": 500 * time.Millisecond, "A-E": 500 * time.Millisecond} {
+	for _, routers := range []string{"A", "A-B", "A-E", "E-A", "E1-A-E2", "E1-A-B-E2"} {
 		t.Run(routers, func(t *testing.T) {
-			executeWithoutLedger(t, cell{path: queuePath(routers), size: size{bytes: 100}}, func(r *run) {
-				for _, step := range []struct {
-					after   time.Duration
-					address string
-					want    time.Duration
-				}{
-					{0, queued, wait},
-					{0, queued, 0},
-					{0, queued + "/other", wait},
-					{0, jobs, 0}, // not a work queue
-					{25 * time.Second, queued, 0},
-					{6 * time.Second, queued, wait},
-					{0, queued, 0},
-				} {
-					r.sleep(step.after)
-					w, _, took := r.timeFirstPoll(r.far, step.address)
-					began := time.Now()
-					w.poll(1)
-					if later := time.Since(began); took != step.want || later > tick {
-						r.Errorf("%+v: the first poll took %v, and the second %v", step, took, later)
+			executeWithoutLedger(t, cell{path: queuePath(routers), size: size{bytes: 100}, rtt: 30 * time.Millisecond}, func(r *run) {
+				s := r.readySender(r.near, queued)
+				for _, pause := range []time.Duration{0, tick, propagation, 5 * time.Second} {
+					w, jobs, took := r.timeFirstPoll(r.far, queued)
+					if jobs != 0 || took > 100*time.Millisecond {
+						r.Errorf("the poll of an empty queue brought %d jobs in %v", jobs, took)
 					}
 					w.close()
-					r.sleep(tick)
+					r.sleep(pause)
+					s.send(1)
+					r.await(timeout, "the outcome", func() bool { return !s.waiting() })
+					r.sleep(r.rtt)
+					if w, jobs, _ = r.timeFirstPoll(r.far, queued); jobs != 1 {
+						r.Fatalf("%v after an empty poll, a new worker's poll missed a job", pause)
+					}
+					w.close()
+					r.sleep(3 * time.Second) // until a distant router stops asking for credit for the jobs that it expects
 				}
 			})
 		})

@@ -165,13 +165,19 @@ func TestInherit_DeadLettersOutlastTheirRouter(t *testing.T) {
 			r.timeShutdown(r.near.router)
 			r.wantLogged(r.near.router, 0, "at shutdown")
 			r.awaitReceived(timeout, 10, reader)
+			r.checkOrder(reader)
 			reader.conn.abort()
 			failing := r.worker(r.far, dead, 100, 0) // an ordinary job would be given up
 			failing.decide = func() messaging.DeliveryState { return deliveryFailed }
 			r.sleep(time.Minute)
 			failing.conn.abort()
 			r.sleep(time.Minute)
-			r.wantOnceInOrder(r.far, dead, 10)
+			last := r.worker(r.far, dead, 100, 0) // each job has a pause of its own by now, so they come in any order
+			r.sleep(20 * time.Second)
+			r.wantAllDone()
+			if len(last.received) != 10 {
+				r.Errorf("the worker has got %d jobs, want 10", len(last.received))
+			}
 		})
 	}
 }

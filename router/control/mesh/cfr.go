@@ -48,7 +48,8 @@ func (f *inquiryFields) check() error { return nil }
 // of its edge routers that gets messages to a given address.
 type cfr struct {
 	inquiryFields
-	to string // that address; empty for all
+	to     string // that address; empty for all
+	survey string // Confirm.Survey. A router that does not know this field sees a request about all addresses.
 }
 
 func (*cfr) Opcode() Opcode { return opcodeCFR }
@@ -56,14 +57,21 @@ func (*cfr) Opcode() Opcode { return opcodeCFR }
 func (r *cfr) appendValue(b []byte) []byte {
 	w := r.begin(b)
 	w.text("to", r.to)
+	if r.survey != "" {
+		w.text("survey", r.survey)
+	}
 	return w.end()
 }
 
 func (r *cfr) field(key string, d *encoding.Decoder) (known bool, err error) {
-	if key != "to" {
+	switch key {
+	case "to":
+		r.to, err = text(d)
+	case "survey":
+		r.survey, err = text(d)
+	default:
 		return r.inquiryFields.field(key, d)
 	}
-	r.to, err = text(d)
 	return true, err
 }
 
@@ -71,20 +79,34 @@ func (r *cfr) field(key string, d *encoding.Decoder) (known bool, err error) {
 type cfm struct {
 	inquiryFields
 	onward int64 // not 0 if messages to the address go on to addresses that the asker does not know of
+	survey int64 // surveyQuiet or surveyBusy; 0 if the request had no survey, or the router does not know that field
 }
+
+// The answers to a survey.
+const (
+	surveyQuiet = 1
+	surveyBusy  = 2
+)
 
 func (*cfm) Opcode() Opcode { return opcodeCFM }
 
 func (c *cfm) appendValue(b []byte) []byte {
 	w := c.begin(b)
 	w.integer("onward", c.onward)
+	if c.survey != 0 {
+		w.integer("survey", c.survey)
+	}
 	return w.end()
 }
 
 func (c *cfm) field(key string, d *encoding.Decoder) (known bool, err error) {
-	if key != "onward" {
+	switch key {
+	case "onward":
+		c.onward, err = integer(d)
+	case "survey":
+		c.survey, err = integer(d)
+	default:
 		return c.inquiryFields.field(key, d)
 	}
-	c.onward, err = integer(d)
 	return true, err
 }

@@ -75,9 +75,9 @@ func live(t *testing.T, b []byte) {
 		case 12:
 			e.Step(now, Confirm{Number: int64(len(b)), To: keys[x%7], Routers: []string{id, other}})
 		case 13:
-			receive(&cfr{inquiryFields{id, int64(x >> 6), version{instance, n}}, keys[x%7]})
+			receive(&cfr{inquiryFields{id, int64(x >> 6), version{instance, n}}, keys[x%7], keys[x%5]})
 		case 14:
-			receive(&cfm{inquiryFields{id, int64(len(b) + 3*(x>>6)), version{5, n}}, n & 1})
+			receive(&cfm{inquiryFields{id, int64(len(b) + 3*(x>>6)), version{5, n}}, n & 1, n % 3})
 		}
 		data.take(e.Ready())
 		for i := 0; !e.Next().After(now); i++ {

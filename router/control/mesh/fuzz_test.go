@@ -20,8 +20,8 @@ func FuzzDecode(f *testing.F) {
 	}
 	f.Add(controlMessages(f, "skrouterd-pair.SA-to-SB.bin")[0])
 	fields := inquiryFields{"B", 1, version{2, 3}}
-	f.Add(NewMessage("B", routerAddress("A", mobileEndpoint), &cfr{fields, "jobs"}).Append(nil))
-	f.Add(NewMessage("B", routerAddress("A", mobileEndpoint), &cfm{fields, 1}).Append(nil))
+	f.Add(NewMessage("B", routerAddress("A", mobileEndpoint), &cfr{fields, "jobs", "M0jobs"}).Append(nil))
+	f.Add(NewMessage("B", routerAddress("A", mobileEndpoint), &cfm{fields, 1, surveyBusy}).Append(nil))
 	f.Add(compactDelta(2).Append(nil))
 	f.Add(compactDelta(40).Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {

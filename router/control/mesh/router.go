@@ -332,7 +332,7 @@ func (e *Engine) sendRequests() {
 		}
 		if r.reachable && r.overdue.want && due(r.overdue.due, e.now) {
 			r.overdue.asked(e.now, wait, some)
-			e.sendCFR(r, 0, "")
+			e.sendCFR(r, 0, question{})
 		}
 	}
 }

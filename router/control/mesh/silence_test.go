@@ -126,19 +126,19 @@ func TestConfirm_WaitsForAllRoutersAndPassesOnward(t *testing.T) {
 		return step(Received{Link: 1, Message: NewMessage(b.Origin(), routerAddress("A", mobileEndpoint), b)})
 	}
 	ours, theirs := version{instance: 1}, version{instance: 1, seq: 1}
-	request := &cfr{inquiryFields{"A", 7, ours}, "jobs"}
+	request := &cfr{inquiryFields{"A", 7, ours}, "jobs", ""}
 	wantEqual(t, "requests", step(Confirm{Number: 7, To: "jobs", Routers: []string{"B", "C", "unknown"}}), []any{request, request})
-	wantEqual(t, "an answer to an earlier life", receive(&cfm{inquiryFields{"C", 7, version{instance: 9}}, 0}), nil)
+	wantEqual(t, "an answer to an earlier life", receive(&cfm{inquiryFields{"C", 7, version{instance: 9}}, 0, 0}), nil)
 	for range 2 {
-		wantEqual(t, "the answer of B", receive(&cfm{inquiryFields{"B", 7, ours}, 1}), nil)
+		wantEqual(t, "the answer of B", receive(&cfm{inquiryFields{"B", 7, ours}, 1, 0}), nil)
 	}
-	wantEqual(t, "the answer of C", receive(&cfm{inquiryFields{"C", 7, ours}, 0}), []any{Confirmed{Number: 7, Onward: true}})
+	wantEqual(t, "the answer of C", receive(&cfm{inquiryFields{"C", 7, ours}, 0, 0}), []any{Confirmed{Number: 7, Onward: true}})
 
-	wantEqual(t, "a probe", receive(&cfr{inquiryFields{"B", 0, theirs}, ""}), []any{&cfm{inquiryFields{"A", 0, theirs}, 0}})
-	wantEqual(t, "a request", receive(&cfr{inquiryFields{"B", 3, theirs}, "jobs"}), []any{"asked about jobs"})
-	wantEqual(t, "its answer", step(Answer{Asked{"jobs", inquiryFields{"B", 3, theirs}}, true}), []any{&cfm{inquiryFields{"A", 3, theirs}, 1}})
-	wantEqual(t, "a request of another life", receive(&cfr{inquiryFields{"B", 4, version{2, 1}}, "jobs"}), nil)
-	wantEqual(t, "a request of an unknown router", receive(&cfr{inquiryFields{"X", 4, theirs}, "jobs"}), nil)
+	wantEqual(t, "a probe", receive(&cfr{inquiryFields{"B", 0, theirs}, "", ""}), []any{&cfm{inquiryFields{"A", 0, theirs}, 0, 0}})
+	wantEqual(t, "a request", receive(&cfr{inquiryFields{"B", 3, theirs}, "jobs", ""}), []any{"asked about jobs"})
+	wantEqual(t, "its answer", step(Answer{Asked{"jobs", inquiryFields{"B", 3, theirs}, ""}, true, false}), []any{&cfm{inquiryFields{"A", 3, theirs}, 1, 0}})
+	wantEqual(t, "a request of another life", receive(&cfr{inquiryFields{"B", 4, version{2, 1}}, "jobs", ""}), nil)
+	wantEqual(t, "a request of an unknown router", receive(&cfr{inquiryFields{"X", 4, theirs}, "jobs", ""}), nil)
 	p.run("wait 2900ms")
 	wantEqual(t, "requests that wait after their deadline", len(p.engine.confirmations.early), 0)
 }

@@ -64,8 +64,8 @@ func TestBodiesSurviveEncoding(t *testing.T) {
 		body         Body
 		confirmation bool
 	}{
-		{routerAddress("B", mobileEndpoint), &cfr{fields, "jobs"}, false},
-		{routerAddress("B", mobileEndpoint), &cfm{fields, 1}, true},
+		{routerAddress("B", mobileEndpoint), &cfr{fields, "jobs", "M0jobs"}, false},
+		{routerAddress("B", mobileEndpoint), &cfm{fields, 1, surveyBusy}, true},
 		{helloAddress, &Hello{ID: "A", Instance: 1 << 50, Seen: []string{"B"}}, false},
 	} {
 		sent := NewMessage("A", c.to, c.body)

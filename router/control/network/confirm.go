@@ -27,8 +27,9 @@ type inquiries map[string][]func()
 
 // confirmations are owned by Run.
 type confirmations struct {
-	routers map[string]struct{} // the routers that answer confirmation requests
-	open    map[int64][]func()  // by mesh.Confirm.Number
+	routers map[string]struct{}            // the routers that answer confirmation requests
+	open    map[int64][]func()             // by mesh.Confirm.Number
+	surveys map[int64]func(mesh.Confirmed) // the open ones, by mesh.Confirm.Number
 	number  int64
 }
 
@@ -118,6 +119,11 @@ func (n *Network) inquire(now time.Time, to string, waiting []func()) {
 // confirmed ends an inquiry.
 func (n *Network) confirmed(o mesh.Confirmed) {
 	n.post() // so that routers that do not answer at least get the addresses ahead of the messages
+	if done := n.confirmations.surveys[o.Number]; done != nil {
+		delete(n.confirmations.surveys, o.Number)
+		done(o)
+		return
+	}
 	waiting := n.confirmations.open[o.Number]
 	delete(n.confirmations.open, o.Number)
 	release := func() {
@@ -135,7 +141,12 @@ func (n *Network) confirmed(o mesh.Confirmed) {
 // asked answers the confirmation request of another router, whose addresses are in force here, once the edge routers
 // concerned have applied them too.
 func (n *Network) asked(o mesh.Asked) {
-	places := n.places(o.To)
+	var places forward.Places
+	if o.Survey == "" {
+		places = n.places(o.To)
+	} else if a := n.surveyed(o); a != nil {
+		places.Sides = a.Control().SendingEdges()
+	}
 	n.confirmEdges(places.Sides, func() {
 		n.tell(&n.first, news{kind: edgesConfirmed, answer: &mesh.Answer{Asked: o, Onward: places.Spreads}})
 	})

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// Settling is how long a new candidate waits, in addition to two round trips. Meanwhile other routers learn of it, and
-	// the messages that were on their way to its previous receiver go back.
+	// Settling is how long a new candidate waits, in addition to two round trips, if the other routers cannot tell it when it may lead.
+	// Meanwhile they learn of it, and the messages that were on their way to its previous receiver go back.
 	Settling = 250 * time.Millisecond
 	// isolation is how long an edge router waits for a role before it considers itself cut off.
 	isolation = 5 * time.Second
@@ -26,6 +26,7 @@ type View struct {
 	// At an interior router.
 	Outranked bool // there may be an older candidate
 	Displaced bool // an older candidate leads too
+	Uncertain bool // an older candidate is only presumed (Unreachable)
 
 	// At an edge router.
 	Edge    bool
@@ -48,4 +49,9 @@ func Leads(v View) bool {
 		return v.Role == links.RoleActive || (v.Role == links.RoleNone && v.RoleFor >= isolation)
 	}
 	return !v.Elsewhere && !v.Outranked
+}
+
+// IsStable reports whether the result of Leads stays the same however much time passes.
+func IsStable(v View) bool {
+	return v.Settled && !v.Uncertain && (!v.Edge || v.Role != links.RoleNone)
 }

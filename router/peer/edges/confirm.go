@@ -94,7 +94,7 @@ func (t *tracking) mark() {
 	outcome := func(messaging.DeliveryState) {
 		t.markers.overdue = false
 		for _, r := range requests {
-			r.end()
+			t.conn.PostFunc(t.conn, r.end) // behind the reports that have come with the outcome
 		}
 		t.resume()
 	}

@@ -111,3 +111,56 @@ func TestConfirm_BurstGoesInBatches(t *testing.T) {
 		t.Errorf("%d of %d confirmed, with the messages %v", confirmed, burst, s.sent)
 	}
 }
+
+func TestSurvey(t *testing.T) {
+	for name, c := range map[string]struct {
+		asked   []string
+		answers map[string]int64
+		want    Confirmed
+	}{
+		"quiet":            {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet, "B": surveyQuiet}, Confirmed{Complete: true}},
+		"busy":             {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet, "B": surveyBusy}, Confirmed{Busy: true, Complete: true}},
+		"an older release": {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet, "B": 0}, Confirmed{}},
+		"Qpid Dispatch":    {[]string{"M"}, map[string]int64{"M": surveyQuiet}, Confirmed{}},
+		"a silent router":  {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet}, Confirmed{}},
+	} {
+		s := confirmLine(t)
+		s.loses = func(_ *simNode, m *Message) bool {
+			answer, is := m.Body.(*cfm)
+			if !is {
+				return false
+			}
+			var answers bool
+			answer.survey, answers = c.answers[answer.id]
+			return !answers
+		}
+		var got []Confirmed
+		s.confirmed = func(o Confirmed) { got = append(got, o) }
+		s.step(s.nodes["A"], Confirm{Number: 1, Survey: "M0jobs", Routers: c.asked})
+		s.run(5 * time.Second)
+		c.want.Number = 1
+		wantEqual(t, name, got, []Confirmed{c.want})
+	}
+}
+
+// A small mesh hears of a new address at once. A large one does not hear of an address that lasts only a moment.
+func TestNewAddressIsHurriedInASmallMesh(t *testing.T) {
+	for routers, want := range map[int]bool{hurriedRouters: true, hurriedRouters + 1: false} {
+		s := newSim(t, 1)
+		s.delay = func() time.Duration { return time.Millisecond }
+		for i := range routers {
+			id := fmt.Sprint("R", i)
+			s.addAs(id, id, coarseInstance+1+int64(i))
+			s.localAdd(id, "M0"+id)
+			if i > 0 {
+				s.connect("R0", id, 1)
+			}
+		}
+		s.run(20 * time.Second)
+		s.localAdd("R0", "M0new")
+		s.run(5 * time.Millisecond)
+		if _, got := s.nodes["R1"].remote["R0"]["M0new"]; got != want {
+			t.Errorf("with %d routers, a neighbour has the address after 5 ms: got %v, want %v", routers, got, want)
+		}
+	}
+}

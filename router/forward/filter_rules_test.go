@@ -87,7 +87,7 @@ func TestDestination_MaySkipFilters(t *testing.T) {
 		"receiver with a timeout": {nil, 1, true},
 		"router":                  {new(alternatives), 0, true},
 	} {
-		dest := Destination{address: &Address{Treatment: Treatment{Patience: c.patience}}, wants: &condition{summary: c.summary}}
+		dest := Destination{address: &Address{Treatment: &Treatment{Patience: c.patience}}, wants: &condition{summary: c.summary}}
 		if dest.maySkipFilters() != c.want {
 			t.Errorf("%s: got %t", name, !c.want)
 		}

@@ -27,12 +27,24 @@ func (a lockedAddress) moveGate(gate uint32, by *transport.Conn) {
 // notifyLazily notifies the waiters, and the senders that are not clients, of a change of the gate. It leaves the other clients to
 // notifyIdleSenders.
 func (a lockedAddress) notifyLazily(by *transport.Conn) {
-	a.senders.tellOthers(by)
+	a.notifyNonClients(by)
 	if !a.full() {
 		a.senders.wakeWaiters(by)
 	}
-	if a.senders.all.len() > a.senders.others.len() {
+	if a.senders.all.len() > 0 {
 		a.ensureWorkers().sweepsToNotify = quietSweeps
+	}
+}
+
+// notifyNonClients notifies the senders that are routers, brokers or services.
+func (a lockedAddress) notifyNonClients(by *transport.Conn) {
+	if !a.hadNonClient {
+		return
+	}
+	for r := range a.senders.all.entries {
+		if !isClient(r.Peer()) {
+			r.GateChanged(by)
+		}
 	}
 }
 

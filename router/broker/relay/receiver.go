@@ -7,6 +7,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
+	"sluice/router/forward"
 )
 
 // A Receiver is the end of a relay on which the peer sends.
@@ -358,13 +359,13 @@ func (r *Receiver) retire() {
 	r.conn.RoutedIn.Bytes += c.Bytes
 	r.retain(c.Deliveries, 0)
 	past.Ingress.Add(c.Deliveries)
-	past.Presettled.Add(c.Presettled)
-	past.Accepted.Add(c.Accepted)
-	past.Rejected.Add(c.Rejected)
-	past.Released.Add(c.Released)
-	past.Modified.Add(c.Modified)
-	past.Delayed.Add(c.Delayed)
-	past.VeryDelayed.Add(c.VeryDelayed)
+	past.Count(forward.Presettled, c.Presettled)
+	past.Count(forward.Accepted, c.Accepted)
+	past.Count(forward.Rejected, c.Rejected)
+	past.Count(forward.Released, c.Released)
+	past.Count(forward.Modified, c.Modified)
+	past.Count(forward.Delayed, c.Delayed)
+	past.Count(forward.VeryDelayed, c.VeryDelayed)
 	*c = links.Counters{}
 }
 

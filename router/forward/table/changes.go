@@ -110,7 +110,7 @@ func (c *Changes) compare(e *entry, rule forward.Treatment, explicit bool) misma
 		topic := forward.Treatment{Distribution: forward.Multicast, Topic: true}
 		return mismatch{spec.Source(), topic.Differences(&source), rule.Distribution}
 	}
-	return differences(e.name, &e.a.Treatment, e.configured, rule, explicit)
+	return differences(e.name, e.a.Shape(), e.configured, rule, explicit)
 }
 
 // differences is compare for an ordinary address, which has been made with treatment t.

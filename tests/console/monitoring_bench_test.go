@@ -30,7 +30,7 @@ func BenchmarkMonitoring(b *testing.B) {
 		for _, size := range []int{2000, 20_000} {
 			b.Run(fmt.Sprint(c.name, "/", size), func(b *testing.B) {
 				r := harness.Start(b, "listener {\n host: 127.0.0.1\n port: 0\n}\nlistener {\n host: 127.0.0.1\n port: 0\n http: yes\n}\n"+
-					"log {\n module: DEFAULT\n enable: error+\n}\naddress {\n prefix: jobs\n "+c.section+"\n}\n")
+					"log {\n module: DEFAULT\n enable: notice+\n}\naddress {\n prefix: jobs\n "+c.section+"\n}\n")
 				c.fill(b, r.Addr(), size)
 				time.Sleep(11 * time.Second) // unsettled messages count as overdue after ten seconds
 				timeMonitoring(b, r)

@@ -28,7 +28,7 @@ func TestSubscriptions(t *testing.T) {
 	for i := range uint64(3) {
 		rig.Must(t, out.Send(raw.Numbered(nil, 100, i), false))
 	}
-	b.WaitFor("sensors/*\twildcard\tdashboard\t–\t1\t3\t0\t0\t0\tA", "sensors/#\tshared\tarchive\t–\t2\t3\t0\t0\t0\tA, B")
+	b.WaitFor("sensors/*\twildcard\tdashboard\t–\t1\t3\t0\t0\t0\t–\t–\tA", "sensors/#\tshared\tarchive\t–\t2\t3\t0\t0\t0\t–\t–\tA, B")
 	b.Click("dashboard")
 	b.WaitFor("receives from")
 }

@@ -69,6 +69,7 @@ func TestLive_NameFilters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := withReceivers(t)
 		sendSized(r.Sender("producer", "a1/17"), 2, 10)
+		sendSized(r.Sender("other", "a1/16"), 1, 10)
 		st := r.Inside()
 		all := st.Traffic()
 		if len(all) != 100 || !slices.IsSortedFunc(all, func(a, b traffic.Address) int { return strings.Compare(a.Name, b.Name) }) {

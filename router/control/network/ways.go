@@ -70,13 +70,19 @@ func (all *ways) wanted(r *reach) (far []forward.Far) {
 			passing.For = forward.PassingBy
 			passing.Origins = way.passing
 			to.For = forward.FromHere
-			far = append(far, passing)
+			far = withFar(far, passing)
 		}
-		if w := farBehind(far, to.Hop); w != nil {
-			w.Cost, w.Origins, w.Routers = min(w.Cost, to.Cost), union(w.Origins, to.Origins), append(w.Routers, l.router)
-		} else {
-			far = append(far, to)
-		}
+		far = withFar(far, to)
 	}
+	return far
+}
+
+// withFar adds a destination to a list, or merges it with the destination that has the same next hop.
+func withFar(far []forward.Far, to forward.Far) []forward.Far {
+	w := farBehind(far, to.Hop)
+	if w == nil {
+		return append(far, to)
+	}
+	w.Cost, w.Origins, w.Routers = min(w.Cost, to.Cost), union(w.Origins, to.Origins), append(w.Routers, to.Routers...)
 	return far
 }

@@ -35,7 +35,7 @@ type survey struct {
 	open      bool                         // an answer is expected
 	postponed bool                         // the last answer was Postponed
 	pause     int64                        // before the last repeat
-	repeatAt  int64
+	repeatAt  int64                        // no request is made before this time
 }
 
 // advance begins or repeats the survey if that is due. It returns the first answer that was not Busy, or nil while there is none.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"sluice/router/base/lock"
 	"sluice/router/wire"
@@ -18,6 +19,7 @@ type Board struct {
 	// Announce begins or ends the announcement of a key. It is called under the lock of an address.
 	Announce   func(key string, on bool)
 	LongestRTT func() int64 // returns the longest known round-trip time in the mesh, in nanoseconds
+	Routers    func() int   // returns the number of other interior routers
 	// Joining, if not nil, reports whether the router has just started and cannot know the other candidacies yet.
 	Joining func() bool
 
@@ -131,3 +133,19 @@ func (b *Board) Older(address string, rank int64) (routers []string) {
 
 // RTT returns the longest round-trip time that is known in the mesh, in nanoseconds.
 func (b *Board) RTT() int64 { return b.LongestRTT() }
+
+// In a mesh of largeMesh routers or more, a candidate waits delayPerRouter for each of them before it asks them all whether it may lead.
+const (
+	largeMesh      = 16
+	delayPerRouter = time.Millisecond
+)
+
+// SurveyDelay returns how long a new candidate waits before it asks the other routers, in nanoseconds. In a large mesh that spares them
+// the questions of receivers that stay only for a moment.
+func (b *Board) SurveyDelay() int64 {
+	routers := b.Routers()
+	if routers < largeMesh {
+		return 0
+	}
+	return int64(min(time.Duration(routers)*delayPerRouter, Settling))
+}

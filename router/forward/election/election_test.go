@@ -3,6 +3,7 @@ package election
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"sluice/links"
 )
@@ -69,4 +70,13 @@ func FuzzLearn(f *testing.F) {
 			t.Errorf("left behind: %v", b.others)
 		}
 	})
+}
+
+func TestSurveyDelay(t *testing.T) {
+	for routers, want := range map[int]time.Duration{2: 0, 15: 0, 99: 99 * time.Millisecond, 1000: Settling} {
+		b := Board{Routers: func() int { return routers }}
+		if got := time.Duration(b.SurveyDelay()); got != want {
+			t.Errorf("with %d other routers: got %v, want %v", routers, got, want)
+		}
+	}
 }

@@ -21,6 +21,7 @@ type reportWait struct {
 	survey   survey
 	// asksRouters says that interior routers have yet to learn of the address. Otherwise it is new only to an edge router.
 	asksRouters bool
+	asksUplink  bool // this is an edge router
 }
 
 // reportTimeout is how long other routers may take to learn of a receiver and report their backlogs, if rtt is the longest
@@ -56,11 +57,11 @@ func (a lockedAddress) expectReports(first bool, by *transport.Conn) {
 	}
 	c := a.useRemote()
 	asksRouters := first || (now(by) < c.reportsBy() && c.reports.asksRouters)
-	c.reports = &reportWait{deadline: now(by) + reportTimeout(rtt), asksRouters: asksRouters}
+	c.reports = &reportWait{deadline: now(by) + reportTimeout(rtt), asksRouters: asksRouters, asksUplink: h.Beyond != nil}
 }
 
 // awaitsReports reports whether the drain of dest has to wait for reports. Behind a waypoint, the wait ends as soon as the
-// broker is known. At a work queue, it ends with the receiver's first job.
+// broker is known. At a work queue of an interior router, it ends with the receiver's first job, which the reports accompany.
 func (c *remoteCredit) awaitsReports(dest *Destination) bool {
 	if dest.drainAt >= c.reportsBy() {
 		return false
@@ -68,16 +69,17 @@ func (c *remoteCredit) awaitsReports(dest *Destination) bool {
 	if c.host.behindWaypoint() {
 		return !c.knowsBroker()
 	}
-	return dest.bound == amqp.FirstSerial
+	return dest.bound == amqp.FirstSerial || c.reports.asksUplink
 }
 
 // surveyReports advances the survey of an interior router while a drain waits for reports, and ends the wait if no job is to come.
 func (a lockedAddress) surveyReports() {
 	c := a.remote
-	if a.hooks().Beyond != nil || a.behindWaypoint() || !slices.ContainsFunc(c.draining, c.awaitsReports) {
+	if a.behindWaypoint() || !slices.ContainsFunc(c.draining, c.awaitsReports) || c.reports.asksUplink {
 		return
 	}
-	if c.reports.survey.advance(a, c.reports.asksRouters) != nil {
+	result := c.reports.survey.advance(a, c.reports.asksRouters)
+	if result != nil && !result.Outdated && !a.hasOutdatedEdge() {
 		c.reports = nil
 	}
 }

@@ -76,6 +76,21 @@ func TestFirstPollWaitsForALongUplink(t *testing.T) {
 	}
 }
 
+func TestFirstPollGetsTheWholeBacklog(t *testing.T) {
+	for _, routers := range []string{"A-B", "A-B-E", "E-A-B", "E1-A-B-E2"} {
+		t.Run(routers, func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: queuePath(routers), size: size{bytes: 100}, rtt: 3 * time.Millisecond}, func(r *run) {
+				r.leaveJobs(r.near, queued, 8)
+				w := r.worker(r.far, queued, 0, 0)
+				r.await(timeout, "the attach", w.open)
+				if jobs := w.poll(10); jobs != 8 {
+					r.Errorf("the first poll brought %d of 8 jobs", jobs)
+				}
+			})
+		})
+	}
+}
+
 // The edge router has not offered its backlog, because its own worker was the only one.
 func TestFirstPollBesideABusyWorker(t *testing.T) {
 	executeWithoutLedger(t, cell{path: queuePath("E-A"), size: size{bytes: 100}, rtt: 20 * time.Millisecond}, func(r *run) {

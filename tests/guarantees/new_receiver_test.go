@@ -135,3 +135,41 @@ func TestDeadLettersFollowTheirReader(t *testing.T) {
 	}
 	runQueueScenarios(t, map[string]queueScenario{"Backlog": {scenario, config.Address{DeadLetterAddress: dead}}})
 }
+
+// The worker's first poll waits for its election, and then for jobs that an edge router still has to release.
+func TestSingleActive_FirstPollFindsJobs(t *testing.T) {
+	for _, routers := range []string{"A-B-E", "E-A-B", "E1-A-E2", "E1-A-B-E2"} {
+		for _, rtt := range []time.Duration{0, 2 * time.Millisecond, 150 * time.Millisecond} {
+			t.Run(fmt.Sprint(routers, "/", rtt), func(t *testing.T) {
+				executeWithoutLedger(t, cell{path: queuePath(routers), size: small, rtt: rtt}, func(r *run) {
+					for _, router := range r.routers {
+						r.unlocked(func() { router.ReloadWith(config.Address{Prefix: "ledger", SingleActive: true, AcceptWhen: "queued"}) })
+					}
+					for i := range 10 {
+						queue := fmt.Sprint("ledger/", i)
+						r.leaveJobs(r.near, queue, 1)
+						if _, jobs, took := r.timeFirstPoll(r.far, queue); jobs != 1 {
+							r.Fatalf("the first poll of %s brought %d jobs in %v", queue, jobs, took)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+// A producer that has lost its credit before the address became a work queue gets it back with the first worker.
+func TestReloadToWorkQueueWakesBlockedProducers(t *testing.T) {
+	executeWithoutLedger(t, cell{path: paths[0], size: small}, func(r *run) {
+		section := config.Address{Prefix: "later", Distribution: config.Balanced}
+		r.unlocked(func() { r.near.router.ReloadWith(section) })
+		r.sender(r.near, "later").send(1)
+		r.sleep(5 * time.Second)
+		section.WorkQueue = true
+		r.unlocked(func() { r.near.router.ReloadWith(section) })
+		r.sleep(5 * time.Second)
+		if _, took := r.timeFirstMessage("later"); took > 0 {
+			r.Errorf("the first job came after %v", took)
+		}
+	})
+}

@@ -120,7 +120,7 @@ func TestSurvey(t *testing.T) {
 	}{
 		"quiet":            {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet, "B": surveyQuiet}, Confirmed{Complete: true}},
 		"busy":             {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet, "B": surveyBusy}, Confirmed{Busy: true, Complete: true}},
-		"an older release": {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet, "B": 0}, Confirmed{}},
+		"an older release": {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet, "B": 0}, Confirmed{Outdated: true}},
 		"Qpid Dispatch":    {[]string{"M"}, map[string]int64{"M": surveyQuiet}, Confirmed{}},
 		"a silent router":  {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet}, Confirmed{}},
 	} {

@@ -37,7 +37,7 @@ func classPath(t testing.TB) string {
 		must(t, err)
 		defer func() { must(t, os.RemoveAll(scratch)) }()
 		// -path and -classfile concern the manifests and annotations of the libraries.
-		args := []string{"-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "--release", "17", "-Xlint:all,-path,-classfile", "-Werror", "-proc:none",
+		args := []string{"-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "--release", "25", "-Xlint:all,-path,-classfile", "-Werror", "-proc:none",
 			"-parameters", "-cp", libraries, "-d", scratch}
 		if output, err := exec.Command(javac, append(args, files...)...).CombinedOutput(); err != nil {
 			t.Fatalf("javac: %v\n%s", err, output)

@@ -14,5 +14,5 @@
 //
 // The flags -java.log and -java.timeout help with a failing scenario. With SLUICE_FULL=1, the tests named ExactlyOnce
 // move 10,000 messages while each process is killed, and -bench Send compares throughput with a direct connection.
-// Scenarios need JDK 17 or later, and every javac warning is an error.
+// Scenarios need JDK 25 or later, and every javac warning is an error.
 package java

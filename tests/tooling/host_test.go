@@ -86,9 +86,9 @@ var aptInstall = regexp.MustCompile(`ran apt-get .* install .*`)
 func TestDepsAnnouncesAndInstallsOnlyWhatIsMissing(t *testing.T) {
 	out := fakeHost(t, "Inst rpm (4.18 Debian [amd64])\nConf rpm (4.18 Debian [amd64])").run("make", "test-deps")
 	announcement, _, _ := strings.Cut(out, "ran ")
-	wantOutput(t, announcement, "rabbitmq-server=4.2", "kubernetes-helm", "prometheus", "rhea", "chromium", "tests/java/pom.xml", "spring-artemis/pom.xml")
+	wantOutput(t, announcement, "rabbitmq-server=4.2", "openjdk=25", "kubernetes-helm", "prometheus", "rhea", "chromium", "tests/java/pom.xml", "spring-artemis/pom.xml")
 	install := aptInstall.FindString(out)
-	wantOutput(t, install, "--no-upgrade", "--no-remove", "python3-qpid-proton", "chromium", "default-jdk-headless")
+	wantOutput(t, install, "--no-upgrade", "--no-remove", "python3-qpid-proton", "chromium")
 	if regexp.MustCompile(`libsasl2|rabbitmq|prometheus`).MatchString(install) {
 		t.Errorf("an installed package or a system service is requested: %s", install)
 	}

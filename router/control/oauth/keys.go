@@ -44,7 +44,7 @@ func parseKeys(data []byte) (keys []key, err error) {
 		if json.Unmarshal(raw, &head) != nil || head.Use != "" && head.Use != "sig" {
 			continue
 		}
-		k, err := jwkset.NewJWKFromRawJSON(raw, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{SkipAll: true})
+		k, err := jwkset.NewJWKFromRawJSON(raw, jwkset.JWKReadOptions{Validate: jwkset.JWKValidateOptions{SkipAll: true}})
 		if err != nil {
 			continue
 		}

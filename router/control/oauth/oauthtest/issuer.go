@@ -90,7 +90,7 @@ func (i *Issuer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			panic(err)
 		}
-		answer = jwkset.JWKSMarshal{Keys: []jwkset.JWKMarshal{k.Marshal()}}
+		answer = jwkset.JWKSMarshal{Keys: []jwkset.JWKMarshal{k.MarshalPublic()}}
 	default:
 		http.NotFound(w, r)
 		return

@@ -7,8 +7,8 @@ import (
 
 func TestOnlyValidSpecsAreParsed(t *testing.T) {
 	for spec, valid := range map[Spec]bool{
-		{Address: "a/#"}:               true,
-		{Address: "a", Implicit: true}: true,
+		{Address: "a/#"}:                                         true,
+		{Address: "a", Implicit: true}:                           true,
 		{Tenant: "t/", Address: "a", Share: "s", Container: "c"}: true,
 		{Share: "s"}:                                        false,
 		{Address: "\xff", Share: "s"}:                       false,

@@ -28,6 +28,8 @@ func startJVM(t testing.TB, options []string, args ...string) *jvm {
 	t.Helper()
 	cmd := exec.Command(harness.Tool(t, "java"), "-cp", classPath(t),
 		fmt.Sprint("-Dsluice.timeout=", timeout.Milliseconds()), fmt.Sprint("-Dsluice.full=", full))
+	// Without access to Unsafe, Netty cannot free the buffers with which Artemis reads its journal at a restart.
+	cmd.Args = append(cmd.Args, "--sun-misc-unsafe-memory-access=allow", "--enable-native-access=ALL-UNNAMED")
 	cmd.Args = append(append(cmd.Args, options...), args...)
 	harness.DieWithTest(cmd)
 	log := io.Discard

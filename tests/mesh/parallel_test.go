@@ -21,6 +21,7 @@ func TestParallelConnections(t *testing.T) {
 	for _, address := range []string{"balanced/1", "balanced/2", "balanced/3", "balanced/4", "closest/1", "multicast/1"} {
 		loads = append(loads, newLoad(t, m, address, "B"))
 	}
+	time.Sleep(1500 * time.Millisecond) // the metric includes the announcements of these addresses only after the next HELLO
 	_, one := m.Proxy("one").Bytes()
 	_, two := m.Proxy("two").Bytes()
 	begin, messages := time.Now(), routing(m)

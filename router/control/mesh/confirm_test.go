@@ -164,3 +164,13 @@ func TestNewAddressIsHurriedInASmallMesh(t *testing.T) {
 		}
 	}
 }
+
+// A receiver that has moved is announced no sooner than its departure from the other router.
+func TestAddressOfAnotherRouterIsNotHurried(t *testing.T) {
+	s := confirmLine(t)
+	s.localAdd("A", "M0B")
+	s.run(5 * time.Millisecond)
+	if _, has := s.nodes["M"].remote["A"]["M0B"]; has {
+		t.Error("the address was announced at once")
+	}
+}

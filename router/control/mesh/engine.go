@@ -35,6 +35,7 @@ type Engine struct {
 	raPace    pace
 	newcomers []string // neighbours that are to be told of all others then
 	raDue     time.Time
+	changedAt time.Time // the last change of the topology
 	flux      time.Time // end of the time after a change in which RAs are more frequent
 
 	mobile        localAddresses

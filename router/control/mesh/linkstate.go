@@ -23,6 +23,7 @@ type remoteLinkState struct {
 // topologyChanged makes RAs more frequent for a while, to repair what may get lost meanwhile. Whoever made the change tells
 // it at once; all others have no news.
 func (e *Engine) topologyChanged() {
+	e.changedAt = e.now
 	e.flux = e.now.Add(2 * e.fluxInterval())
 	e.advertiseAt(e.now.Add(e.fluxInterval()))
 	if e.mobile.unadvertised {

@@ -63,7 +63,7 @@ var alarms = []alarm{
 		`sluice_auto_links{instance="a",status="active"}`: "3x20",
 		`sluice_auto_links{instance="a",status="failed"}`: "1x10 0x10",
 	}, []int{5, 10}, []int{4, 11}},
-	{"SluiceGroupStuck", map[string]string{`sluice_problem{instance="a",kind="stuck-group",name="orders",peer="billing-worker-3"}`: "_ 1x60 stale"}, []int{3, 61}, []int{2, 62}},
+	{"SluiceGroupStuck", map[string]string{`sluice_problem{instance="a",kind="stuck-group",name="orders",peer="billing-worker-3"}`: "_ 1x60 stale"}, []int{2, 61}, []int{1, 62}},
 	{"SluiceReceiverStuck", map[string]string{`sluice_problem{instance="a",kind="stuck-receiver",name="orders",peer="billing-worker-3"}`: "_ 1x60 stale"}, []int{2, 61}, []int{1, 62}},
 	{"SluiceMessageNeverSettled", map[string]string{`sluice_oldest_unsettled_seconds{instance="a"}`: "0+60x12 0x5"}, []int{7, 12}, []int{6, 13}},
 	{"SluiceMessageNeverSettled", map[string]string{ // the receiver works through its prefetch, and then hangs

@@ -64,6 +64,35 @@ func TestSingleActive_ReturningWorkerKeepsOrder(t *testing.T) {
 	}
 }
 
+// The interior router returns a job to the edge router whose worker has become active. That worker leaves too, and the later jobs must
+// not reach the next worker ahead of the returned one.
+func TestSingleActive_LaterJobsFollowAReturnedOne(t *testing.T) {
+	for lag := time.Duration(0); lag < 60*time.Millisecond; lag += 10 * time.Millisecond {
+		t.Run(lag.String(), func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: paths[2], size: small, rtt: 60 * time.Millisecond}, func(r *run) {
+				var workers []*worker
+				for _, at := range []site{r.far, r.near, r.far} {
+					prefetch := 100
+					if at == r.near {
+						prefetch = 0
+					}
+					workers = append(workers, r.worker(at, serial, prefetch, 0))
+					r.sleep(3 * time.Second)
+				}
+				s := r.readySender(r.near, serial)
+				r.after(200*time.Millisecond, workers[0].close)
+				r.after(170*time.Millisecond+lag, workers[1].close)
+				for range 80 {
+					s.send(1)
+					r.sleep(5 * time.Millisecond)
+				}
+				r.awaitReceived(timeout, 80, workers...)
+				r.checkOrder(workers[2])
+			})
+		})
+	}
+}
+
 func TestSingleActive_IdleAddressesAreNotSwept(t *testing.T) {
 	executeWithoutLedger(t, cell{path: paths[4], size: small}, func(r *run) {
 		var workers []*worker

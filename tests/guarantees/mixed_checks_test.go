@@ -194,6 +194,9 @@ func (m *mixed) checkReceipts(s *subscription, msg *message) {
 	} else if slices.ContainsFunc(receipts, msg.orphanReleasedBy) {
 		allowed++
 	}
+	if s.source.shared() && m.mayTimeOut(msg) && m.slowFor(s, msg) { // the subscription has taken the job back, and tried it again
+		allowed++
+	}
 	// While routers disagree on the routes, copies of a multicast can take two paths.
 	repeatsInOutage := keeps || (direct && s.kind == exchangeKind) || !s.source.competing && s.kind.fansOut()
 	if len(receipts) > allowed && (!repeatsInOutage || !m.inOutage(msg)) {

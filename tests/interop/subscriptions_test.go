@@ -92,7 +92,7 @@ func TestGuideSubscriptions(t *testing.T) {
 		out.want(t, want)
 	}
 	for line, want := range map[string]string{
-		"stat subscriptions": `sensors/# +archive .* 1 +3 +0 +0 .*\nsensors/\*/temperature .* 1 +1 +1 +0 .* celsius > 30\n`,
+		"stat subscriptions": `sensors/# +archive .* 1 +3 +0 +0 .*\nsensors/\*/temperature .* 1 +1 +1 +0 .* celsius > 30 +- +-\n`,
 		"stat addresses":     `subscription +\$share/archive/sensors/# `,
 	} {
 		if got := run(line); !regexp.MustCompile(want).MatchString(got) {

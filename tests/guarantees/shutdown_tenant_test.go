@@ -12,7 +12,6 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
 	"sluice/amqp/encoding"
-	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
@@ -154,11 +153,6 @@ func TestTenant_ClientCannotStateIt(t *testing.T) {
 		forged.bare = forged.length() - newTemplate(nil, s.size).length()
 		s.enqueue(1, forged)
 		r.sleep(time.Second)
-		depth, _ := encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("x-opt-sluice.tenant-depth"), Value: uint64(1)}})
-		s.conn.send(s.session.channel, &frames.Disposition{
-			Role: amqp.RoleSender, First: s.session.nextDelivery - 1, State: messaging.Modified(false, false, depth),
-		})
-		r.sleep(time.Second)
 		s.conn.abort()
 		r.stopAllButLast()
 		r.wantDeadLettersAt("acme/"+journal, dead, 1)
@@ -260,6 +254,77 @@ func TestTenant_StaysWithCopiesAtOtherRouters(t *testing.T) {
 	}
 }
 
+// wantKeptJobsInTenant lets a worker hold three jobs of acme at the last router but one, which does not know that tenant. Then
+// their first router ends, the worker leaves, and a worker at the last router rejects the copies that have been kept.
+func (r *run) wantKeptJobsInTenant(name string, send, end func()) {
+	r.Helper()
+	queue := "acme/" + name
+	middle := site{router: r.routers[len(r.routers)-2]}
+	r.worker(middle, queue, 0, 0)
+	holder := r.worker(middle, queue, 10, time.Hour)
+	r.sleep(2 * time.Second)
+	send()
+	r.awaitReceived(timeout, 3, holder)
+	end()
+	r.sleep(timeout)
+	holder.close()
+	outsider := r.worker(r.far, dead, 100, 0)
+	insider := r.worker(r.far, "acme/"+dead, 100, 0)
+	r.rejecter(r.far, queue)
+	r.sleep(time.Minute)
+	if len(outsider.received) > 0 || len(insider.received) < 3 {
+		r.Errorf("got %d dead letters outside the tenant and %d inside, want none and at least 3", len(outsider.received), len(insider.received))
+	}
+}
+
+func TestTenant_SurvivesACrashOfTheFirstRouter(t *testing.T) {
+	senders := map[string]func(*run){
+		"tenant":   func(r *run) { r.tenantSender("acme", journal).send(3) },
+		"operator": func(r *run) { r.readySender(r.near, "acme/"+journal).send(3) },
+	}
+	for _, sender := range sortedKeys(senders) {
+		for _, bytes := range []int{100, 200 << 10} {
+			t.Run(fmt.Sprint(sender, "/", bytes), func(t *testing.T) {
+				c := tenantLine("A-C-D", "A")
+				c.size = size{bytes: bytes}
+				executeWithoutLedger(t, c, func(r *run) {
+					r.wantKeptJobsInTenant(journal, func() { senders[sender](r) }, func() { r.unlocked(r.near.router.Crash) })
+				})
+			})
+		}
+	}
+}
+
+// The first router has sent jobs of this queue before it learned that acme is a tenant.
+func TestTenant_AddedWhileTheQueueIsInUse(t *testing.T) {
+	var tenants config.Listener
+	c := tenantLine("A-C-D", "", func(c *config.Config) { tenants = c.Listeners[0] })
+	executeWithoutLedger(t, c, func(r *run) {
+		w := r.worker(r.far, "acme/"+journal, 1, 0)
+		s := r.readySender(r.near, "acme/"+journal)
+		s.send(1)
+		r.awaitReceived(timeout, 1, w)
+		w.close()
+		tenants.Name, tenants.Port, tenants.MultiTenant = "tenants", string(edgeTenants), true
+		r.unlocked(func() {
+			if err := r.near.router.CreateListener(tenants); err != nil {
+				r.Fatal(err)
+			}
+		})
+		r.wantKeptJobsInTenant(journal, func() { s.send(3) }, func() { r.unlocked(r.near.router.Crash) })
+	})
+}
+
+// The edge router does not know that it is in a tenant. It takes its jobs back and hands them over to A, so C has two copies of each.
+func TestTenant_StaysWithCopiesOfAConfinedEdgeRouter(t *testing.T) {
+	executeWithoutLedger(t, tenantLine("E-A-C-D", "", confineEdges), func(r *run) {
+		r.wantKeptJobsInTenant("q", func() { r.sendAndLeave("q", "q", 3) }, func() {
+			r.timeShutdown(r.near.router)
+			r.unlocked(r.routers[1].Crash)
+		})
+	})
+}
+
 // The edge router has logged in to acme. Its own tenant beta is inside acme, and has nothing to do with the mesh's beta.
 func TestTenant_OfAConfinedEdgeRouter(t *testing.T) {
 	for _, queue := range []string{"q", entries} {
@@ -340,7 +405,7 @@ func (r *run) joinAs08() {
 		buffer := make([]byte, 1<<20)
 		for n, err := from.Read(buffer); err == nil; n, err = from.Read(buffer) {
 			b := buffer[:n]
-			for _, key := range []string{"sluice.protocol", "x-opt-qd.tenant", "x-opt-sluice.tenant-depth"} {
+			for _, key := range []string{"sluice.protocol", "x-opt-qd.tenant"} {
 				b = bytes.ReplaceAll(b, []byte(key), []byte(key[:len(key)-1]+"_"))
 			}
 			if _, err := to.Write(b); err != nil {

@@ -73,7 +73,6 @@ func Run(r Router) (lostJobs int) {
 	s.drain()
 	s.withdraw()
 	s.handOver()
-	eachSender(s.State, (*links.Sender).StateTenants)
 	lostJobs = s.report()
 	s.disconnect()
 	return lostJobs

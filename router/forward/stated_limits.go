@@ -23,9 +23,23 @@ package forward
 //   - A broken connection between the producer's router and the worker's repeats all jobs that the worker holds.
 //   - With acceptWhen: queued, a job that reaches the queue through an exchange is accepted by the exchange's own rules.
 //   - An edge router cannot hand a streamed job over at its shutdown. Such a job becomes a dead letter, and may also be done.
+//   - At a shutdown, singleActive jobs and dead letters that have gone to another router are not taken back, because they
+//     would be repeated out of order. That router inherits them, unless it is stopping too or Qpid Dispatch is on the way.
+//   - An anonymous sender's job is queued even if the queue is full, but its outcome is delayed to slow the sender.
+//
+// # Message groups
+//
+//   - After a failure of a router or a line, the jobs that were under way may still run after another worker has repeated
+//     them and gone on.
+//   - The order holds among the jobs that one producer sends through one router. If the producer reconnects, the jobs that it
+//     does not resend can be overtaken.
+//   - An auto-link's job that fails repeatedly goes back to the broker, and its group goes on.
 //
 // # Single active receiver
 //
+//   - The standby that has been attached to the active receiver's router for longest takes over. Without one, a standby at
+//     another router does.
+//   - A receiver at a router whose configuration lacks singleActive is always active.
 //   - Receivers that attach at two routers at once are both active until the routers hear of each other, if that takes more
 //     than a quarter of a second and two round trips.
 //   - When an interior router stops, a standby elsewhere gets the jobs that a receiver at one of its edge routers still holds,
@@ -34,6 +48,9 @@ package forward
 //     back. While a job is in a transaction, the longer of the unsettled timeout and the transaction timeout applies.
 //
 // # Polling consumers and transactions
+//
+// Messages do not wait for the next poll if memory is short, if the address has a fallback or withoutReceiver: release, or if
+// it is a closest address with other receivers.
 //
 // If a client other than Qpid JMS closes without having settled anything, its oldest message counts as modified with
 // delivery-failed.
@@ -81,6 +98,11 @@ package forward
 //     keeps working within the edge router.
 //   - A router learns that a JMS topic has an out auto-link only when it has joined the mesh, so it needs an address section
 //     for the topic if publishers may connect sooner.
+//   - Publishers wait while such a JMS topic has no receiver, so that the broker misses nothing. Other routers keep them
+//     waiting for about 30 s after the auto-link is deleted, and for 24 hours after its router has become unreachable.
+//   - A subscriber that falls behind again within multicastPatienceSeconds of catching up is skipped after only 1 to 2 s. If
+//     another router cannot keep up, all subscribers there are skipped after two to four times that timeout.
+//   - A streamed message that waits for a durable subscription holds up later ones for all subscribers.
 //
 // # Fallbacks
 //

@@ -52,7 +52,9 @@ func TestGuideBrowserExample(t *testing.T) {
 	key, err := x509.MarshalPKCS8PrivateKey(site.TLS.Certificates[0].PrivateKey)
 	rig.Must(t, err)
 	_, port, _ := strings.Cut(routerAddr, ":")
-	local := strings.NewReplacer("0.0.0.0", "127.0.0.1", "5672", "0", "8443", port, "https://app.example.com", site.URL)
+	// On loopback, a listener has to ask for the login and the TLS that any other listener requires by default.
+	const loopback = "127.0.0.1\n    authenticatePeer: true\n    requireSsl: true"
+	local := strings.NewReplacer("0.0.0.0", loopback, "5672", "0", "8443", port, "https://app.example.com", site.URL)
 	dir := t.TempDir()
 	for name, content := range map[string][]byte{
 		"server.pem":   pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: site.Certificate().Raw}),

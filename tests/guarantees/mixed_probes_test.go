@@ -170,7 +170,7 @@ func (m *mixed) workerComesLate() {
 	}
 	address, n := fmt.Sprint(jobs, "/late", len(m.probes)), pick(m.rng, []int{2, 20, 50})
 	if from := p.sites[0].router; isEdge(from.ID) && from == p.sites[2].router {
-		p.anonymous = false // limits.md#order-at-an-edge-router
+		p.anonymous = false // delivery.md#order
 	}
 	p.receive(p.sites[1], address, 0)
 	client, second := p.connect(p.sites[0]), p.connect(p.sites[2])

@@ -13,7 +13,7 @@ import (
 var assemble = func(cfg *config.Config, logs *logging.Logs, lastCrash *measure.Crash) (runcmd.Process, error) {
 	return router.New(router.Options{
 		Config: cfg, Logs: logs, Version: versionText(), LastCrash: lastCrash,
-		Alerts: deploy.Alert, Guide: deploy.Guide, SearchGuide: deploy.Search,
+		Alerts: deploy.Alert, Guide: deploy.Guide, SearchGuide: deploy.Search, GuideFiles: deploy.Files(),
 		OnMemoryLimit: func(bytes int64) { limitMemory(logs.Logger(logging.Router), bytes, readHostMemory()) },
 	})
 }

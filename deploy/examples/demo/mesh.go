@@ -39,7 +39,7 @@ func (m mesh) start(id string) error {
 	if err := problems.Err(); err != nil {
 		return err
 	}
-	r, err := router.Start(router.Options{Config: cfg, Version: "demo", Guide: deploy.Guide, SearchGuide: deploy.Search, Alerts: deploy.Alert})
+	r, err := router.Start(router.Options{Config: cfg, Version: "demo", Guide: deploy.Guide, SearchGuide: deploy.Search, GuideFiles: deploy.Files(), Alerts: deploy.Alert})
 	if err != nil {
 		return err
 	}

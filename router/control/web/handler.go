@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"strings"
 
@@ -31,6 +32,8 @@ type Options struct {
 	// SearchGuide returns a Markdown list of links to the sections of the guide that match a query, or "" if none does. It may
 	// be nil.
 	SearchGuide func(query string) string
+	// GuideFiles has the guide's pictures and the files that it links to. It may be nil.
+	GuideFiles fs.FS
 	// Root is a directory of files to serve; empty for none.
 	Root string
 	// AMQP answers requests for a WebSocket; nil refuses them.
@@ -109,6 +112,9 @@ func Handler(o Options) http.Handler {
 			mux.HandleFunc("GET "+consolePath+"guide/{name}", func(w http.ResponseWriter, r *http.Request) {
 				serveMarkdown(w, o.Guide(r.PathValue("name")), "the guide has no such chapter")
 			})
+		}
+		if o.GuideFiles != nil {
+			mux.Handle("GET "+consolePath+"files/", console.GuideFiles(consolePath+"files/", o.GuideFiles))
 		}
 		if o.SearchGuide != nil {
 			mux.HandleFunc("GET "+consolePath+"guide", func(w http.ResponseWriter, r *http.Request) {

@@ -1,12 +1,14 @@
 package console
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
 	"io/fs"
 	"net/http"
 	"strings"
+	"time"
 )
 
 //go:embed page
@@ -24,15 +26,42 @@ func Handler(path string) http.Handler {
 	tag := version(files)
 	serve := http.StripPrefix(strings.TrimSuffix(path, "/"), http.FileServerFS(files))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h := w.Header()
-		h.Set("Content-Security-Policy", policy)
-		h.Set("Referrer-Policy", "no-referrer")
-		h.Set("Cross-Origin-Opener-Policy", "same-origin")
-		h.Set("Cross-Origin-Resource-Policy", "same-origin")
-		h.Set("Cache-Control", "no-cache") // ask whether it has changed
-		h.Set("ETag", tag)
+		setHeaders(w.Header(), tag)
 		serve.ServeHTTP(w, r)
 	})
+}
+
+// GuideFiles serves the guide's pictures, and the files that it links to, below a path. Every file but a picture is plain text,
+// because the policy would let the page run an example as a script.
+func GuideFiles(path string, files fs.FS) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		name := strings.TrimPrefix(r.URL.Path, path)
+		data, err := fs.ReadFile(files, name)
+		if err != nil {
+			http.Error(w, "the guide has no such file", http.StatusNotFound)
+			return
+		}
+		contentType := "text/plain; charset=utf-8"
+		switch {
+		case strings.HasSuffix(name, ".png"):
+			contentType = "image/png"
+		case strings.HasSuffix(name, ".svg"):
+			contentType = "image/svg+xml"
+		}
+		sum := sha256.Sum256(data)
+		setHeaders(w.Header(), `"`+hex.EncodeToString(sum[:12])+`"`)
+		w.Header().Set("Content-Type", contentType)
+		http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(data))
+	})
+}
+
+func setHeaders(h http.Header, tag string) {
+	h.Set("Content-Security-Policy", policy)
+	h.Set("Referrer-Policy", "no-referrer")
+	h.Set("Cross-Origin-Opener-Policy", "same-origin")
+	h.Set("Cross-Origin-Resource-Policy", "same-origin")
+	h.Set("Cache-Control", "no-cache") // ask whether it has changed
+	h.Set("ETag", tag)
 }
 
 // version is a tag that changes with any of the files.

@@ -144,11 +144,24 @@ func (s *section) score(terms []term, phrase string) (sum float64) {
 
 var sentenceEnds = strings.NewReplacer("\n\n", "\n", "\n|", "\n", "\n- ", "\n", ".\n", ".\n", ". ", ".\n", "\n", " ", " | ", " – ")
 
+// sentences returns the section's sentences, table rows and lines of code, one on each line. It never splits a code span.
+func (s *section) sentences() string {
+	parts := strings.Split(s.text(), "`")
+	for i, part := range parts {
+		if i%2 == 0 {
+			parts[i] = sentenceEnds.Replace(part)
+		} else {
+			parts[i] = strings.ReplaceAll(part, "\n", " ")
+		}
+	}
+	return strings.Join(parts, "`")
+}
+
 // excerpt returns the sentence, table row or line of code that matches the most terms. In a tie, it returns the first.
 func (s *section) excerpt(terms []term) string {
 	best := ""
 	most := -1.0
-	for sentence := range strings.Lines(sentenceEnds.Replace(s.text())) {
+	for sentence := range strings.Lines(s.sentences()) {
 		n := 0.0
 		words := normalize(sentence)
 		for _, t := range terms {

@@ -66,3 +66,20 @@ func FuzzSearch(f *testing.F) {
 		}
 	})
 }
+
+func TestExcerptsKeepCodeSpansWhole(t *testing.T) {
+	s := &section{lines: []string{"Run `a | b` now. Or `wait.", "longer` here.", "", "`Not sent. Try again.`"}}
+	for word, want := range map[string]string{"run": "Run `a | b` now.", "longer": "Or `wait. longer` here.", "again": "`Not sent. Try again.`"} {
+		if got := s.excerpt([]term{newTerm(word)}); got != want {
+			t.Errorf("%s: got %s, want %s", word, got, want)
+		}
+	}
+	for _, s := range sections() {
+		for sentence := range strings.Lines(s.sentences()) {
+			hasWords := strings.TrimSpace(normalize(sentence)) != ""
+			if hasWords && (strings.Count(sentence, "`")%2 != 0 || strings.Contains(sentence, "``")) {
+				t.Errorf("%s has a stray backtick in %s", s.target, sentence)
+			}
+		}
+	}
+}

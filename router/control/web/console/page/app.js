@@ -1,13 +1,15 @@
 // The page: it logs in, shows the view that the address of the page names, and keeps it up to date.
 
 import { LoginNeeded } from "./amqp.js";
-import { breath, h, show, visible } from "./dom.js";
+import { breath, fitted, h, show, visible } from "./dom.js";
+import { askForLogin } from "./login.js";
 import { Management } from "./management.js";
 import { showMenu, tabs } from "./menu.js";
 import { fullName } from "./peers.js";
 import { findProblems, foldProblems } from "./problems.js";
 import { oneOf } from "./selection.js";
 import { Traffic } from "./traffic.js";
+import { enterVisit, restoreScroll } from "./visit.js";
 import problems from "./views/overview.js";
 import addresses from "./views/addresses.js";
 import mesh from "./views/mesh.js";
@@ -29,7 +31,7 @@ import tap from "./views/tap.js";
 import refusals from "./views/refusals.js";
 
 const views = { problems, addresses, subscriptions, trace, tap, mesh, router, connections, connection, links, refusals, rules, linkroutes, autolinks, users, permissions, certificates, log, guide };
-const main = document.getElementById("main"), state = document.getElementById("state"), who = document.getElementById("who");
+const main = document.getElementById("main"), state = document.getElementById("state"), who = document.getElementById("who"), ask = document.getElementById("ask");
 const sleep = (seconds) => new Promise((resolve) => { setTimeout(resolve, 1000 * seconds); });
 
 /** For how many seconds a hidden page stays connected. */
@@ -48,7 +50,9 @@ const page = {
   argument: "",
   /** Shows what the view has now, for instance after somebody has typed. */
   draw() {
-    if (page.view?.data) show(main, tabs(views, viewName()), page.view.render(page.view.data, page));
+    if (!page.view?.data) return;
+    show(main, tabs(views, viewName()), page.view.render(page.view.data, page));
+    restoreScroll(page.view.anchor?.(page));
   },
   /** Loads the view again at once. */
   refresh() { page.stale = true; page.wake?.(); },
@@ -64,13 +68,13 @@ const page = {
   },
   /** Asks whether a client's connection is to be closed, and closes it if it still exists. */
   close(seen) {
-    const client = fullName(seen);
-    return page.act(`Close the connection of ${client}? Messages that it has received but not accepted go to the next receiver, or back to their senders.`, "Close it", async () => {
+    const client = () => fitted(fullName(seen), false);
+    return page.act(["Close the connection of ", client(), "? Messages that it has received but not accepted go to the next receiver, or back to their senders."], "Close it", async () => {
       // Qpid Dispatch and sluice 0.8 use the same numbers again after a restart.
       const now = await findConnection(seen.router, seen.identity);
       if (!now || now.host !== seen.host || now.container !== seen.container) return CLOSED;
       await page.management.change(seen.router, "UPDATE", "connection", seen.identity, { adminStatus: "deleted" });
-      return `The connection of ${client} is closed.`;
+      return ["The connection of ", client(), " is closed."];
     });
   },
   /** Like close, for a connection of which only the number is known. */
@@ -100,7 +104,6 @@ function say(text, wrong = false) {
 }
 
 function confirmed(question, button) {
-  const ask = document.getElementById("ask");
   show(ask, h("form", { method: "dialog" }, h("p", {}, question),
     h("button", { value: "yes", class: "main" }, button), h("button", { value: "", autofocus: true }, "Cancel")));
   ask.returnValue = "";
@@ -124,9 +127,12 @@ function wanted() {
 
 function navigate() {
   const [view, argument] = wanted();
-  if (view !== page.view || argument !== page.argument) page.view?.leave?.(page);
+  if (enterVisit(!view.startsAfresh)) { // notices and questions belong to the page on which they came up
+    say("");
+    ask.close();
+  }
   if (view !== page.view || argument !== page.argument) {
-    scrollTo(0, 0);
+    page.view?.leave?.(page);
     view.data = null;
     view.looks = 0;
     show(main, tabs(views, viewName(view)), h("p", { class: "empty" }, "Loading…"));
@@ -189,40 +195,54 @@ async function run() {
   }
 }
 
+/** Why the view could not be loaded, as the notice says it. */
+let loadError = null;
+
 async function load(view) {
+  const { argument } = page;
   try {
-    const { argument } = page, data = await view.load(page);
+    const data = await view.load(page);
     if (argument === page.argument) view.data = data;
+    if (state.textContent === loadError) say("");
+    loadError = null;
   } catch (err) {
     if (page.management.connection.over) throw err;
+    if (view !== page.view || argument !== page.argument) return;
     say(err.message, true);
+    loadError = state.textContent;
   }
 }
 
-/** Asks for a name and a password until the router takes them. */
-function login(why) {
-  return new Promise((resolve) => {
-    show(main, h("form", {
-      class: "login",
-      onsubmit: (e) => {
-        e.preventDefault();
-        const form = new FormData(e.target);
-        resolve({ user: form.get("user"), password: form.get("password") });
-      },
-    }, h("h1", {}, "Log in"), why && h("p", { class: "wrong", role: "alert" }, why),
-    h("label", {}, "User", h("input", { name: "user", autocomplete: "username", required: true, autofocus: true })),
-    h("label", {}, "Password", h("input", { name: "password", type: "password", autocomplete: "current-password", required: true })),
-    h("button", { class: "main" }, "Log in")));
-    main.querySelector("input").focus();
-  });
+/** Removes everything that belongs to the last user, and asks for a name and a password. */
+function login(user, reason) {
+  page.view = null;
+  page.problems = [];
+  page.reports = [];
+  ask.close();
+  say("");
+  show(who);
+  show(document.querySelector("header nav"));
+  document.title = "Log in – sluice";
+  return askForLogin(main, user ?? "", reason);
+}
+
+/**
+ * Says why a login has failed, in words that change with each attempt.
+ * @param {Error} err
+ * @param {number} attempts since the last successful login; 0 if the page has logged in again by itself
+ */
+function loginFailure(err, attempts) {
+  if (attempts === 0) return "The router no longer accepts your login. Log in again.";
+  return attempts === 1 ? err.message : `${err.message} ${attempts} attempts have failed.`;
 }
 
 async function start() {
-  let credentials = {};
+  let credentials = {}, attempts = 0;
   for (let pause = 0.5; ;) {
     let begun = Infinity;
     try {
       page.management = await Management.open(credentials);
+      attempts = 0;
       say("");
       begun = performance.now();
       show(who, page.management.self, credentials.user && ` · ${credentials.user} `,
@@ -235,7 +255,9 @@ async function start() {
       page.management = null;
       const forbidden = credentials.user && err.condition === "amqp:unauthorized-access";
       if (err instanceof LoginNeeded || forbidden) {
-        credentials = await login(forbidden ? `${credentials.user} may not use management. Log in as another user.` : err.message);
+        const reason = credentials.user ? loginFailure(err, attempts) : err.message;
+        credentials = await login(credentials.user, forbidden ? `${credentials.user} may not use management. Log in as another user.` : reason);
+        attempts++;
         continue;
       }
       if (performance.now() - begun > 10000) pause = 0.5; // it has worked
@@ -246,7 +268,20 @@ async function start() {
   }
 }
 
-window.addEventListener("hashchange", () => page.management && navigate());
+window.addEventListener("popstate", () => page.management && navigate());
+// A link to the page that is open starts a new visit, like any other link.
+document.addEventListener("click", (e) => {
+  if (!page.management || e.target.closest("a")?.href !== location.href) return;
+  if (e.ctrlKey || e.metaKey || e.shiftKey) return; // the user wants another tab or window
+  e.preventDefault();
+  history.replaceState(null, "");
+  navigate();
+});
+// The URL's fragment names the view, so the link must not change it.
+document.querySelector(".skip").addEventListener("click", (e) => {
+  e.preventDefault();
+  main.focus();
+});
 // A router counts a connection that just breaks as a crash of its receivers.
 window.addEventListener("pagehide", () => {
   page.view?.leave?.(page);

@@ -8,7 +8,53 @@ const READ = new Set(["title", "aria-label", "placeholder"]); // attributes that
 /** Escapes the characters that would reorder or hide the text around them. All text of the page passes through here. */
 export const visible = (text) => `${text}`.replace(/(?![\n\t])[\p{Bidi_Control}\p{Cc}\p{Zl}\p{Zp}]/gu, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
-const nodes = (children) => children.flat(Infinity).filter((c) => c != null && c !== false).map((c) => (c instanceof Node ? c : visible(c)));
+/** A word of this length may break at any character, so that it cannot stretch a table or a dialog. */
+const LONG_WORD = /(\S{31,})/;
+/** A name of more characters is shortened. Its last characters stay visible, because names often differ only there. */
+const MAX_NAME = 64, NAME_TAIL = 10;
+/** The elements that show their text in full, or cannot contain other elements. */
+const VERBATIM = new Set([...SVG, "code", "pre", "dd", "option", "textarea"]);
+
+/**
+ * Shows a name of any length. The style sheet hides the middle of a very long one, which can still be copied, and which the
+ * user can unfold with a tap or the Tab key.
+ * @param {string} name
+ * @param {boolean} unfolds False inside a link or a button, which takes the tap itself.
+ * @returns {Element | string}
+ */
+export function fitted(name, unfolds = true) {
+  const text = visible(name), letters = [...text];
+  if (letters.length <= MAX_NAME && !LONG_WORD.test(text)) return name;
+  if (letters.length <= MAX_NAME) return withText(h("span", { class: "long" }), text);
+  return withText(h("span", { class: "long", title: name, tabindex: unfolds && "0" },
+    withText(h("span", {}), letters.slice(0, -NAME_TAIL).join(""))), letters.slice(-NAME_TAIL).join(""));
+}
+
+function withText(element, text) {
+  element.append(text);
+  return element;
+}
+
+/** Turns a text into a child of an element. Any long word may be a name that a client has chosen. */
+function textNode(content, tag) {
+  const text = visible(content);
+  if (tag === "h1") return fitted(text); // the name of the page's subject, which may have spaces
+  if (VERBATIM.has(tag) || !LONG_WORD.test(text)) return text;
+  const span = h("span", {});
+  span.append(...text.split(LONG_WORD).filter(Boolean).map((part) => (LONG_WORD.test(part) ? fitted(part, !["a", "button", "summary"].includes(tag)) : part)));
+  return span;
+}
+
+const flatten = (children) => children.flat(Infinity).filter((c) => c != null && c !== false);
+const nodes = (children, tag) => flatten(children).map((c) => (c instanceof Node ? c : textNode(c, tag)));
+
+/** Returns the text that children would show, without the tooltips of charts. */
+export const textOf = (...children) => flatten(children).map((c) => {
+  if (!(c instanceof Node)) return visible(c);
+  if (c instanceof Text) return c.data;
+  if (c instanceof SVGElement) return "";
+  return (c.localName === "small" ? " " : "") + textOf(...c.childNodes);
+}).join("");
 
 /** Makes an element. A child that is null or false is left out. The attribute key tells siblings apart. */
 export function h(tag, attributes, ...children) {
@@ -20,7 +66,7 @@ export function h(tag, attributes, ...children) {
     else if (READ.has(name)) e.setAttribute(name, visible(value));
     else e.setAttribute(name, value === true ? "" : value);
   }
-  e.append(...nodes(children));
+  e.append(...nodes(children, tag));
   return e;
 }
 
@@ -30,7 +76,7 @@ export const breath = () => new Promise((resolve) => { setTimeout(resolve); });
 /** Changes the children of an element to those given. */
 export function show(parent, ...children) {
   const wanted = document.createDocumentFragment();
-  wanted.append(...nodes(children));
+  wanted.append(...nodes(children, parent.localName));
   change(parent, wanted);
 }
 
@@ -61,9 +107,15 @@ function become(old, wanted) {
     return;
   }
   for (const { name } of [...old.attributes]) {
-    if (!wanted.hasAttribute(name) && !(name === "open" && old.tagName === "DIALOG")) old.removeAttribute(name);
+    if (!wanted.hasAttribute(name) && !(name === "open" && ["DIALOG", "DETAILS"].includes(old.tagName))) old.removeAttribute(name);
   }
-  for (const { name, value } of wanted.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+  for (const { name, value } of wanted.attributes) {
+    if (old.getAttribute(name) === value) continue;
+    old.setAttribute(name, value);
+    // Once the user has changed a field, it no longer follows these attributes.
+    if (name === "value" && old.value !== value) old.value = value;
+    if (name === "selected") old.selected = true;
+  }
   for (const name of EVENTS) old[name] = wanted[name];
   change(old, wanted);
 }

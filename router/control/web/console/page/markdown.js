@@ -1,5 +1,5 @@
-// Markdown as the guide has it: headings, paragraphs, lists, tables, code, links, bold and italic text. It makes elements and never
-// HTML, so that no text can do anything. Pictures and comments are left out.
+// Markdown as the guide has it: headings, paragraphs, lists, tables, code, pictures, links, bold and italic text. It makes
+// elements and never HTML, so that no text can do anything. Comments are left out.
 
 import { h } from "./dom.js";
 
@@ -9,15 +9,23 @@ const anchor = (title) => title.toLowerCase().replace(/[^\p{L}\p{N} _-]/gu, "").
 const ITEM = /^( *)(- |\d+\. )/;
 const isText = (line) => line !== undefined && line !== "" && !ITEM.test(line) && !/^(```|\||#|<!--|!\[)/.test(line);
 
-/** Returns the elements of a text. The function to returns the address of a link, or null if it leads nowhere from here. */
-export function markdown(text, to) {
+/** Returns the targets of a text's pictures. */
+export const pictures = (text) => [...text.matchAll(/^!\[.*\]\((.*)\)$/gm)].map((m) => m[1]);
+
+/**
+ * Returns the elements of a text. The function to returns the address of a link, or null if it leads nowhere from here. Sizes has
+ * the width and height of pictures by their targets, so that the text does not move while they load.
+ */
+export function markdown(text, to, sizes = new Map()) {
   const lines = text.split("\n"), out = [];
   let i = 0;
   while (i < lines.length) {
     const line = lines[i++];
-    const heading = /^(#+) (.*)/.exec(line);
+    const heading = /^(#+) (.*)/.exec(line), picture = /^!\[(.*)\]\((.*)\)$/.exec(line);
     if (heading) {
       out.push(h(`h${Math.min(heading[1].length, 4)}`, { id: anchor(heading[2]) }, inline(heading[2], to)));
+    } else if (picture) {
+      out.push(figure(picture[1], picture[2], to, sizes));
     } else if (line.startsWith("```")) {
       const code = [];
       while (i < lines.length && lines[i] !== "```") code.push(lines[i++]);
@@ -42,6 +50,15 @@ export function markdown(text, to) {
   }
   return out;
 }
+
+/** A picture links to itself, because a phone shows it too small to read. */
+function figure(caption, target, to, sizes) {
+  const src = to(target);
+  return h("figure", {}, src && anchorTo(src, h("img", { src, alt: caption, ...sizes.get(target) })), h("figcaption", {}, inline(caption, to)));
+}
+
+/** A link that leaves the console opens a new tab, because the console would lose its login. */
+const anchorTo = (href, content) => h("a", { href, target: !href.startsWith("#") && "_blank" }, content);
 
 /** Makes a list. Items that stand further to the right are lists inside of the item before them. */
 function list(items, to) {
@@ -79,7 +96,7 @@ function inline(text, to) {
     else if (m[5] !== undefined) out.push(h("em", {}, m[5]));
     else {
       const href = to(m[4]);
-      out.push(href ? h("a", { href }, inline(m[3], to)) : h("span", {}, inline(m[3], to)));
+      out.push(href ? anchorTo(href, inline(m[3], to)) : h("span", {}, inline(m[3], to)));
     }
   }
 }

@@ -1,6 +1,6 @@
 // Building blocks of the views.
 
-import { h } from "./dom.js";
+import { fitted, h } from "./dom.js";
 import { peerName } from "./peers.js";
 import { Table } from "./table.js";
 import { bytes, number, rate } from "./words.js";
@@ -18,17 +18,21 @@ export const viewURL = (view, argument) => `#/${view}/${encodeURIComponent(argum
  * @param {string} argument
  * @param {Content} text
  */
-export const linkTo = (view, argument, text = argument) => h("a", { href: viewURL(view, argument) }, text);
+export const linkTo = (view, argument, text = fitted(argument, false)) => h("a", { href: viewURL(view, argument) }, text);
 
 /**
- * Links to a connection by its peer's name. The container ID follows a user name, to tell that user's clients apart.
+ * The container ID follows a user name, to tell that user's clients apart.
+ * @param {Entity} c a connection
+ */
+export const containerNote = (c) => c.container && c.container !== peerName(c)
+  && [" ", h("span", { class: "container", title: c.container }, fitted(c.container.replace(/(-[\da-f]{4}){3}-[\da-f]{12}/i, "…")))];
+
+/**
+ * Links to a connection by its peer's name.
  * @param {string} key ROUTER/IDENTITY
  * @param {Entity} c the connection
  */
-export const peerLink = (key, c) => [
-  linkTo("connection", key, peerName(c)),
-  c.container && c.container !== peerName(c) && [" ", h("span", { class: "container", title: c.container }, c.container.replace(/(-[\da-f]{4}){3}-[\da-f]{12}/i, "…"))],
-];
+export const peerLink = (key, c) => [linkTo("connection", key, fitted(peerName(c) ?? "", false)), containerNote(c)];
 
 /** @param {Entity} row with a level, a state and perhaps a reason */
 export const pill = ({ level, state, reason }) => h("span", { class: `pill ${level}`, title: reason }, state);
@@ -43,7 +47,7 @@ export const date = (seconds) => new Date(1000 * seconds).toLocaleString("en-GB"
 export const routerColumn = { title: "Router", value: (r) => r.router.id, show: (r) => linkTo("router", r.router.id) };
 
 /** @type {Column} Sorts the worst first. */
-export const stateColumn = { title: "State", value: (r) => `${1 - ["mild", "severe"].indexOf(r.level)} ${r.state}`, show: pill };
+export const stateColumn = { title: "State", value: (r) => r.state, sortKey: (r) => `${1 - ["mild", "severe"].indexOf(r.level)} ${r.state}`, show: pill };
 
 /**
  * @param {string} className

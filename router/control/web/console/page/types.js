@@ -23,7 +23,8 @@
  * @typedef {object} Column
  * @property {string} title
  * @property {(row: Entity) => unknown} value What rows are sorted and searched by.
- * @property {(row: Entity) => Content} [show]
+ * @property {(row: Entity) => unknown} [sortKey] What rows are sorted by instead.
+ * @property {(row: Entity) => Content} [show] Its text is searched, too.
  * @property {boolean} [numeric]
  * @property {string[]} [order] The attributes by which routers choose the rows of a long list when it is sorted by this column.
  */
@@ -33,6 +34,8 @@
  * @typedef {object} View
  * @property {string} title
  * @property {string} [parent] The menu entry of a detail page.
+ * @property {boolean} [startsAfresh] A new visit does not take over the search of the last one.
+ * @property {(page: Page) => string} [anchor] The ID of the element that a new visit scrolls to.
  * @property {number} [every] Seconds between loads.
  * @property {(page: Page) => import("./selection.js").Selection} [focus] The addresses that it shows of a long list.
  * @property {(page: Page) => Promise<T>} load

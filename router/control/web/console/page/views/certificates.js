@@ -30,7 +30,7 @@ export default listView({
   guide: "certificates",
   sort: "Expires",
   columns: [
-    { title: "Subject", value: (c) => c.subject, show: (c) => h("span", { title: `${c.file}\nSHA-256 ${c.fingerprint}` }, c.subject) },
+    { title: "Subject", value: (c) => c.subject, show: (c) => h("details", {}, h("summary", {}, c.subject), h("p", {}, c.file), h("p", {}, "SHA-256 ", h("code", {}, c.fingerprint))) },
     stateColumn,
     { title: "Usage", value: (c) => USAGES[c.usage] },
     { title: "Issuer", value: (c) => c.issuer },

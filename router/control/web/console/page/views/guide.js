@@ -1,25 +1,34 @@
 import { h } from "../dom.js";
-import { markdown } from "../markdown.js";
+import { markdown, pictures } from "../markdown.js";
 import { TYPING, searchBox } from "../table.js";
+import { recall, remember } from "../visit.js";
 
 const chapters = new Map(); // their texts, by name
-let shown = ""; // what the reader was taken to last
-let query = "";
-/** @type {string | null} The answer to the last search, in Markdown. */
-let results = null;
+const pictureSizes = new Map(); // by the target in the text
+
+const query = () => recall("search") ?? "";
+/** The last search, and its answer in Markdown. */
+let results = { words: "", text: "" };
 
 /**
  * The router searches, as it does for "sluice guide WORD".
  * @param {string} words
+ */
+async function search(words) {
+  const text = words.trim() && await read(`guide?search=${encodeURIComponent(words)}`, "Nothing in the guide matches these words.").catch(() => "The router does not answer.");
+  if (words === query()) results = { words, text };
+}
+
+/**
+ * @param {string} words
  * @param {import("../types.js").Page} page
  */
-async function search(words, page) {
-  query = words;
+async function typed(words, page) {
+  remember("search", words);
+  page.draw();
   await new Promise((resolve) => { setTimeout(resolve, TYPING); });
-  if (words !== query) return;
-  const text = words.trim() ? await read(`guide?search=${encodeURIComponent(words)}`, "Nothing in the guide matches these words.").catch(() => "The router does not answer.") : null;
-  if (words !== query) return;
-  results = text;
+  if (words !== query()) return;
+  await search(words);
   page.draw();
 }
 
@@ -32,9 +41,15 @@ async function read(url, otherwise) {
   return answer.ok ? answer.text() : otherwise;
 }
 
-function leave() {
-  shown = query = "";
-  results = null;
+/** @param {string} name */
+async function loadChapter(name) {
+  const text = await read(`guide/${name}`, `# Guide\n\nThere is no chapter ${name}. See [all chapters](README.md).`);
+  await Promise.allSettled(pictures(text).map(async (target) => {
+    const image = h("img", { src: link(name, target) });
+    await image.decode();
+    pictureSizes.set(target, { width: image.naturalWidth, height: image.naturalHeight });
+  }));
+  chapters.set(name, text);
 }
 
 /** The page's address is #/guide/CHAPTER/HEADING. */
@@ -43,11 +58,16 @@ function wanted(page) {
   return { name: /^[\w-]+$/.test(name) ? name : "README", heading };
 }
 
-/** Where a link of a chapter leads: to another chapter, or out of the guide if it is a whole address. */
+/**
+ * Where a link of a chapter leads: to another chapter, to a file of the folder deploy, or out of the guide if it is a whole address.
+ * A link to the source code leads nowhere, because the router does not have that.
+ */
 function link(from, target) {
   if (/^https?:\/\//.test(target)) return target;
   const m = /^([\w-]*)(?:\.md)?(?:#(.*))?$/.exec(target);
-  return m && `#/guide/${m[1] || from}${m[2] ? `/${m[2]}` : ""}`;
+  if (m) return `#/guide/${m[1] || from}${m[2] ? `/${m[2]}` : ""}`;
+  if (target.startsWith("../../")) return null;
+  return target.startsWith("../") ? `files/${target.slice(3)}` : `files/guide/${target}`;
 }
 
 /** A chapter of more characters than this, about three screens, gets a list of its sections. */
@@ -58,7 +78,7 @@ const LONG_CHAPTER = 8000;
  * @param {string} name
  */
 function chapter(name) {
-  const text = chapters.get(name), [title, ...rest] = markdown(text, (target) => link(name, target));
+  const text = chapters.get(name), [title, ...rest] = markdown(text, (target) => link(name, target), pictureSizes);
   const sections = text.length > LONG_CHAPTER ? rest.filter((e) => e.tagName === "H2") : [];
   const items = sections.map((e) => h("li", {}, h("a", { href: link(name, `#${e.id}`) }, e.textContent)));
   return [title, items.length > 0 && h("ul", { class: "sections card", "aria-label": "Sections" }, items), rest];
@@ -67,30 +87,20 @@ function chapter(name) {
 export default {
   title: "Guide",
   every: 10,
+  startsAfresh: true,
+
+  anchor: (page) => wanted(page).heading,
 
   async load(page) {
     const { name } = wanted(page);
-    if (!chapters.has(name)) chapters.set(name, await read(`guide/${name}`, `# Guide\n\nThere is no chapter ${name}. See [all chapters](README.md).`));
+    await Promise.all([chapters.has(name) || loadChapter(name), results.words === query() || search(query())]);
     return chapters;
   },
 
   render(_, page) {
-    const { name, heading } = wanted(page);
-    if (!chapters.has(name)) return h("p", { class: "quiet" }, "…");
-    if (shown !== page.argument) {
-      shown = page.argument;
-      setTimeout(() => (document.getElementById(heading) ?? document.body).scrollIntoView());
-    }
-    /** @param {MouseEvent} e A link to the section that is open already causes no navigation. */
-    const onclick = (e) => {
-      if (!(e.target instanceof Element) || e.target.closest("a")?.hash !== location.hash) return;
-      leave();
-      page.draw();
-    };
-    return h("article", { class: "guide", key: name, onclick },
-      h("div", { class: "row" }, searchBox("Search the guide", query, (words) => search(words, page)), name !== "README" && h("a", { href: "#/guide" }, "All chapters")),
-      h("div", { class: results && "results", key: results ? "results" : "chapter" }, results ? markdown(results, (target) => link(name, target)) : chapter(name)));
+    const { name } = wanted(page), found = query().trim() && results.text;
+    return h("article", { class: "guide", key: name },
+      h("div", { class: "row" }, searchBox("Search the guide", query(), (words) => typed(words, page)), name !== "README" && h("a", { href: "#/guide" }, "All chapters")),
+      found ? h("div", { class: "results", key: "results" }, markdown(found, (target) => link(name, target))) : h("div", { key: "chapter" }, chapter(name)));
   },
-
-  leave,
 };

@@ -1,10 +1,11 @@
 import { h } from "../dom.js";
 import { Table } from "../table.js";
+import { recall, remember } from "../visit.js";
 
 const LEVELS = ["trace", "debug", "info", "notice", "warning", "error", "critical"];
 const LINES = 500; // of each router
 
-let least = "info";
+const lowestLevel = () => recall("level") ?? "info";
 const table = new Table([
   { title: "Time", value: (l) => l.time, show: (l) => new Date(1000 * l.time).toLocaleString("en-GB"), numeric: true },
   { title: "Router", value: (l) => l.router.id },
@@ -26,8 +27,8 @@ export default {
   render: (lines, page) => [
     h("h1", {}, "Log"),
     h("div", { class: "row" }, table.search(page, "Search the log"),
-      h("label", {}, "Lowest level ", h("select", { onchange: (e) => { least = e.target.value; page.draw(); } },
-        LEVELS.map((l) => h("option", { value: l, selected: l === least }, l))))),
-    table.render(lines.filter((l) => l.rank >= LEVELS.indexOf(least)), page),
+      h("label", {}, "Lowest level ", h("select", { onchange: (e) => { remember("level", e.target.value); page.draw(); } },
+        LEVELS.map((l) => h("option", { value: l, selected: l === lowestLevel() }, l))))),
+    table.render(lines.filter((l) => l.rank >= LEVELS.indexOf(lowestLevel())), page),
   ],
 };

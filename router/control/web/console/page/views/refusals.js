@@ -1,7 +1,7 @@
-import { h } from "../dom.js";
-import { date, listView, routerColumn } from "../parts.js";
+import { fitted, h } from "../dom.js";
+import { containerNote, listView, routerColumn } from "../parts.js";
 import { peerName } from "../peers.js";
-import { duration } from "../words.js";
+import { clock, duration } from "../words.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
 
@@ -10,14 +10,14 @@ const who = (r) => (r.others ? "(others)" : peerName({ ...r, role: "normal" }));
 
 /** @type {import("../types.js").Column[]} */
 export const refusalColumns = [
-  { title: "Who", value: who, show: (r) => [h("span", { title: r.container }, who(r)), r.vhost && h("small", { class: "quiet" }, `vhost ${r.vhost}`)] },
+  { title: "Who", value: who, show: (r) => [fitted(who(r) ?? ""), !r.others && containerNote({ ...r, role: "normal" }), r.vhost && h("small", { class: "quiet" }, `vhost ${r.vhost}`)] },
   { title: "Kind", value: (r) => r.kind },
   { title: "Host", value: (r) => r.host },
   { title: "Address", value: (r) => r.address },
   { title: "Rule", value: (r) => r.rule },
   { title: "Reason", value: (r) => r.reason, show: (r) => h("span", { class: "sentence" }, r.reason) },
   { title: "Count", value: (r) => r.count, numeric: true },
-  { title: "Last", value: (r) => r.last, show: (r) => h("span", { title: `First: ${date(r.since)}` }, `${duration(Date.now() / 1000 - r.last)} ago`), numeric: true },
+  { title: "Last", value: (r) => r.last, show: (r) => [`${duration(Date.now() / 1000 - r.last)} ago`, r.count > 1 && h("small", { class: "quiet" }, `first at ${clock(r.since)}`)], numeric: true },
   routerColumn,
 ];
 

@@ -1,0 +1,142 @@
+package console
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"sluice/tests/harness"
+	"sluice/tests/harness/browser"
+	"sluice/tests/harness/rig"
+	"sluice/tests/raw"
+)
+
+const rowCount = "document.querySelector('main .scroll + p, main div > p.quiet')?.innerText"
+
+func TestSearchFindsWhatARowShows(t *testing.T) {
+	r := harness.Start(t, harness.Listeners("authenticatePeer: no")+"address {\n prefix: jobs\n workQueue: yes\n singleActive: yes\n}\n")
+	s := rig.Session(t, r.Addr())
+	for _, address := range []string{"jobs", "orders", "till.2"} {
+		rig.Receiver(t, s, address, raw.ReceiverOptions{Credit: 1})
+	}
+	inBothLayouts(t, page(r)+"#/addresses", func(t *testing.T, b *browser.Page, layout string) {
+		b.WaitFor("till.2")
+		for _, c := range []struct{ search, want string }{
+			{"idle", "3 of 3 rows match."},
+			{"Balanced", "2 of 3 rows match."},
+			{"single active", "1 of 3 rows matches."}, // the note below the routing
+			{"idle orders", "1 of 3 rows matches."},
+			{"2", "1 of 3 rows matches."}, // not the rank by which states are sorted
+			{"plugh", "No rows match this search."},
+		} {
+			replaceSearch(b, c.search)
+			waitValue(t, b, rowCount, c.want)
+		}
+		b.Picture("no-match-" + layout)
+	})
+}
+
+// Routers search a long list, but they do not know the words that the page shows for a state.
+func TestSearchOfALongListFindsStates(t *testing.T) {
+	r := harness.Start(t, harness.Listeners("authenticatePeer: no"))
+	s := rig.Session(t, r.Addr())
+	for i := range 1100 {
+		rig.Receiver(t, s, fmt.Sprintf("device.%04d", i), raw.ReceiverOptions{Credit: 1})
+	}
+	b := browser.Open(t, page(r)+"#/addresses")
+	b.WaitFor("50 of 1,100 rows are shown")
+	const note = " This list is long, so a search may miss words outside the column Address."
+	for _, c := range []struct{ search, want string }{
+		{"plugh", "No rows match this search."},
+		{"idle", "50 of 1,000 rows are shown. Show more"},
+		{"balanced 1099", "1 row matches."},
+	} {
+		replaceSearch(b, c.search)
+		waitValue(t, b, rowCount, c.want+note)
+	}
+	b.Do(chromedp.Reload())
+	waitValue(t, b, rowCount, "1 row matches."+note)
+	waitValue(t, b, firstCell, "device.1099")
+	b.Picture("long-search")
+}
+
+func TestLongNames(t *testing.T) {
+	r := harness.Start(t, strings.Replace(harness.Loopback, "id: test", "id: test\n stuckDeliverySeconds: 1", 1)+"address {\n prefix: news\n distribution: topic\n}\n")
+	container := strings.Repeat("container", 55) + "-0042"
+	address := strings.Repeat("address-", 62) + "tail"
+	s := rig.Dial(t, r.Addr(), raw.Options{Container: container}).MustSession()
+	rig.Receiver(t, s, address, raw.ReceiverOptions{Credit: 1, Manual: true})
+	rig.Receiver(t, s, "news/"+address+"/*", raw.ReceiverOptions{Credit: 1})
+	rig.Must(t, rig.Sender(t, s, address, raw.SenderOptions{}).Send(raw.Numbered(nil, 100, 0), false))
+	others := rig.Dial(t, r.Addr(), raw.Options{Container: strings.Repeat("many words ", 45) + "end"}).MustSession()
+	rig.Receiver(t, others, strings.Repeat("x", 60), raw.ReceiverOptions{Credit: 1})
+
+	const overflow = "Math.max(...[document.documentElement, ...document.querySelectorAll('.scroll, dialog')].map((e) => e.scrollWidth - e.clientWidth))"
+	const tooHigh = "[...document.querySelectorAll('h1, h2, tr, dialog, #state')].filter((e) => e.offsetHeight > innerHeight / 2).length"
+	inBothLayouts(t, page(r), func(t *testing.T, b *browser.Page, layout string) {
+		check := func(name string) {
+			t.Helper()
+			b.Picture("long-" + name + "-" + layout)
+			if n := browser.Evaluate[int](b, overflow); n > 0 {
+				t.Errorf("%s is %d pixels too wide", name, n)
+			}
+			if n := browser.Evaluate[int](b, tooHigh); n > 0 && name != "log" { // the log shows a name of many words in full
+				t.Errorf("%s: %d elements fill more than half of the screen", name, n)
+			}
+		}
+		b.WaitFor("Close the connection")
+		check("overview")
+		for _, view := range []string{"addresses", "links", "subscriptions", "log", "router/test", "addresses/" + url.PathEscape(address), "connections"} {
+			openView(b, view)
+			waitValue(t, b, "Boolean(document.querySelector('td .long[title]'))", true)
+			check(strings.Replace(strings.ReplaceAll(view, "/", "-"), address, "one", 1))
+		}
+		b.Click(container)
+		b.WaitFor("Container ID\n" + container)
+		check("connection")
+
+		folded := browser.Evaluate[int](b, "document.querySelector('h1').offsetHeight")
+		b.Do(chromedp.Click("h1 .long > span"))
+		waitValue(t, b, fmt.Sprint("document.querySelector('h1').offsetHeight > ", 2*folded), true)
+
+		execute(b, "document.activeElement.blur(); document.querySelector('.heading button').click()")
+		b.WaitFor("Close the connection of " + container + "?")
+		check("dialog")
+	})
+}
+
+// Every stop of the Tab key can be seen, and every control that can be seen is a stop.
+func TestTabStops(t *testing.T) {
+	inBothLayouts(t, page(withTills(t, 2)), func(t *testing.T, b *browser.Page, layout string) {
+		b.WaitFor("No problems found")
+		for _, view := range []string{"addresses", "connections", "links", "subscriptions", "router/test", "permissions", "guide"} {
+			openView(b, view)
+			b.Picture("stops-" + strings.ReplaceAll(view, "/", "-") + "-" + layout)
+			const unusable = `[...document.querySelectorAll("main :is(a[href], button, input, select, summary, [tabindex])")].filter((e) => {
+				if (!e.checkVisibility()) return false;
+				e.focus();
+				const box = e.getBoundingClientRect();
+				return e !== document.activeElement || e.tabIndex < 0 || box.width < 4 || box.right <= 0 || box.left >= innerWidth;
+			}).map((e) => e.outerHTML).join("\n")`
+			if found := browser.Evaluate[string](b, unusable); found != "" {
+				t.Errorf("%s has invisible or unreachable controls:\n%s", view, found)
+			}
+		}
+	})
+}
+
+func TestSortingOnAPhoneByKeyboard(t *testing.T) {
+	b := browser.Open(t, page(withTills(t, 3))+"#/links")
+	b.Do(chromedp.EmulateViewport(360, 740))
+	b.WaitFor("till-002", "Sort by")
+	b.Do(chromedp.KeyEvent("/"), chromedp.KeyEvent("\t"), chromedp.KeyEvent("C"))
+	waitValue(t, b, "document.activeElement.value", "Client")
+	b.WaitFor("Ascending")
+	waitValue(t, b, firstCell, "till-000")
+	b.Do(chromedp.KeyEvent("\t"), chromedp.KeyEvent("\r"))
+	b.WaitFor("Descending")
+	waitValue(t, b, firstCell, "till-002")
+}

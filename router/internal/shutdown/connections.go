@@ -129,8 +129,8 @@ func (s *shutdown) isFinished(c *activity, v *survey) bool {
 		return false // clients go before their brokers: libraries recover from a lost connection, but not from a detached link
 	case !c.idle():
 		return false
-	case !c.receives(): // the link for an anonymous sender's upload to a broker is attached only when the upload ends
-		return !v.pending.atBrokers || c.Role != config.RoleRouteContainer
+	case !c.receives(): // the link for an anonymous sender's message to a broker is attached only when that message has arrived
+		return c.Role != config.RoleRouteContainer || !v.pending.reaches(c)
 	}
 	return !s.expectsMessages(c, v)
 }

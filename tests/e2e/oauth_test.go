@@ -201,7 +201,7 @@ func TestOAuth_RenewedGroups(t *testing.T) {
 		p.Attach(Sending("requests", 0, "$cbs")) // which needs no rule
 		p.Want("", "flow handle=0 link-credit=1")
 		put(t, p, 0, "", putToken, issuer.Token("ada", nil))
-		p.Until("nobody is in a group for ever", "close ~condition=amqp:resource-limit-exceeded ~group")
+		p.Until("nobody is in a group for ever", "close ~condition=amqp:unauthorized-access ~group")
 	})
 }
 

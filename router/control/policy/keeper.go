@@ -205,6 +205,9 @@ func (k *Keeper) again(g *Guest) change {
 	c, before := change{guest: g}, g.terms
 	if refused, reason := k.enter(g); refused != nil {
 		c.err = refusal(reason)
+		if refused != errCrowded { // a permission has been withdrawn, and no limit has been reached
+			c.err.Condition = amqp.CondUnauthorizedAccess
+		}
 	} else if g.terms.Tenant != before.Tenant { // its links have the names of another address space
 		g.leave()
 		g.terms, c.err = before, errNewTenant

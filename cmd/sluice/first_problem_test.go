@@ -524,11 +524,9 @@ func decodeProblems(t *testing.T, lines string) (list []listedProblem) {
 // consoleDriver gives the console's module the routers' reports, and prints its list.
 const consoleDriver = `
 import { readFileSync } from "node:fs";
-import { findProblems } from "./problems.mjs";
-const reports = JSON.parse(readFileSync(0, "utf8")), routers = Object.keys(reports).map((id) => ({ id }));
-const page = { routers, management: { each: async () => routers.map((router) => ({ router, result: reports[router.id] })) } };
-await findProblems(page);
-for (const p of page.problems) console.log(JSON.stringify({ ...p, router: p.router.id }));
+import { rootCauses, worstFirst } from "./problems.mjs";
+const reports = Object.entries(JSON.parse(readFileSync(0, "utf8"))).flatMap(([router, list]) => list.map((p) => ({ ...p, router })));
+for (const p of rootCauses(worstFirst(reports))) console.log(JSON.stringify(p));
 `
 
 // listedInConsole runs the console's own code on the reports. It ends the test if Node is not installed.

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -128,6 +129,46 @@ func TestQueuesAreCompleteAfterCleanStops(t *testing.T) {
 		s.do("sleep 15s")
 		if got := s.do("sluice stat queues -o json"); !strings.Contains(got, `"complete":true`) || strings.Contains(got, "exit") {
 			t.Error(got)
+		}
+	})
+}
+
+func TestProblemsNameStoppedRouters(t *testing.T) {
+	for _, router := range []string{"B", "E"} {
+		inMesh(t, false, func(s *shellSession) {
+			note := "router " + router + " has been stopped since "
+			s.do("stop " + router)
+			s.do("sleep 30s")
+			if got := s.do("sluice stat problems --all"); !strings.Contains(got, note) || strings.Contains(got, "exit") {
+				t.Errorf("after the stop:\n%s", got)
+			}
+			if got := s.do("sluice manage forget " + router); got != router+" was taken off the list of stopped routers\n" {
+				t.Errorf("forget says %q", got)
+			}
+			s.do("sleep 1s")
+			if got := s.do("sluice stat problems --all"); strings.Contains(got, note) {
+				t.Errorf("after it is forgotten:\n%s", got)
+			}
+		})
+	}
+}
+
+// The console subtracts these requests from the traffic between routers.
+func TestRequestsFromOtherRoutersAreCounted(t *testing.T) {
+	inMesh(t, false, func(s *shellSession) {
+		counts := func() map[string]int {
+			var rows []struct{ ManagementRequests map[string]int }
+			output := s.do("sluice manage query --type router managementRequests --url amqp://b")
+			if err := json.Unmarshal([]byte(output), &rows); err != nil || len(rows) != 1 {
+				t.Fatalf("%v:\n%s", err, output)
+			}
+			return rows[0].ManagementRequests
+		}
+		for _, from := range []string{"a", "e", "a"} {
+			s.do("sluice manage get-types --router B --url amqp://" + from)
+		}
+		if got, want := counts(), (map[string]int{"A": 2, "E": 1}); !maps.Equal(got, want) {
+			t.Errorf("the counts are %v, want %v", got, want)
 		}
 	})
 }

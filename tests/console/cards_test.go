@@ -94,3 +94,13 @@ func TestOneCardForEachCause(t *testing.T) {
 	b.WaitGone("Router B: hung-B")
 	b.WaitFor("Router A: hung-A", "Router E: hung-E")
 }
+
+func TestCardsShowQuotesAsTheyAre(t *testing.T) {
+	const name = `say "q" \ twice`
+	r := harness.Start(t, strings.Replace(harness.Loopback, "id: test", "id: test\n stuckDeliverySeconds: 1", 1))
+	rig.Receiver(t, rig.Session(t, r.Addr()), name, raw.ReceiverOptions{Credit: 1, Manual: true})
+	rig.Must(t, rig.Sender(t, rig.Session(t, r.Addr()), name, raw.SenderOptions{}).Send(raw.Numbered(nil, 100, 0), false))
+	b := browser.Open(t, page(r))
+	b.WaitFor(`Stuck receiver on "`+name+`"`, `has 1 message from "`+name+`" and does not settle it`)
+	atBothWidths(t, b, "quotes")
+}

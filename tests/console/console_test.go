@@ -162,7 +162,7 @@ func TestNamesAreText(t *testing.T) {
 	out := rig.Sender(t, c.MustSession(), name, raw.SenderOptions{Name: name + "2"})
 	rig.Must(t, out.Send(raw.Numbered(nil, 100, 0), false))
 	b := browser.Open(t, page(r))
-	b.WaitFor(fmt.Sprintf("%s (127.0.0.1) has 1 message from %q", name, name))
+	b.WaitFor(fmt.Sprintf("%s (127.0.0.1) has 1 message from \"%s\"", name, name))
 	for _, view := range []string{"Addresses", "Connections", "Links", "Log", "Overview", "Look at"} {
 		b.Click(view)
 		b.WaitFor(name)

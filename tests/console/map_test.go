@@ -73,3 +73,33 @@ func TestMapShowsBlockedBrokers(t *testing.T) {
 		t.Errorf("the red boxes are %q", got)
 	}
 }
+
+// Neither console takes the requests of the other one for traffic.
+func TestTwoConsolesShowAnIdleMap(t *testing.T) {
+	m := harness.StartMesh(t, harness.Pair().WithEdge("E", "B"))
+	m.WaitTrunks()
+	b, other := browser.Open(t, page(m.Router("A"))+"#/mesh"), browser.Open(t, page(m.Router("E"))+"#/mesh")
+	b.WaitFor("E\tconnected")
+	other.WaitFor("A\tconnected")
+	noTraffic := recordTexts(t, b, "gets ")
+	// Each new client shows that the page has polled again.
+	for clients := range 6 {
+		rig.Session(t, m.Addr("B"))
+		row := "B\tconnected\trouter\t" + fmt.Sprint(clients+1)
+		b.WaitFor(row)
+		other.WaitFor(row)
+	}
+	noTraffic()
+	atBothWidths(t, b, "two-consoles")
+
+	rig.Receiver(t, rig.Session(t, m.Addr("A")), "orders", raw.ReceiverOptions{Credit: 100})
+	out := rig.Sender(t, rig.Session(t, m.Addr("B")), "orders", raw.SenderOptions{})
+	var got string
+	if !harness.Eventually(browser.Patience, func() bool {
+		rig.Must(t, out.Send(raw.Numbered(nil, 100, 0), false))
+		got = browser.Evaluate[string](b, arrows)
+		return got == "B>A"
+	}) {
+		t.Errorf("with messages from B to A, the arrows are %q", got)
+	}
+}

@@ -114,7 +114,7 @@ func TestNoWaitingTimeDuringRetries(t *testing.T) {
 		const texts = [[0, 0], [2, 0], [0, 40]].map(([failedAttempts, paused]) => {
 			const a = { name: "jobs", patterns: [], waiting: 40, backlog: 40, paused };
 			const history = { rate: (_, name) => ({ toClients: 2, failedAttempts })[name] ?? 0 };
-			return describeAddress(a, { traffic: { addresses: new Map([["jobs", a]]), balances: new Map(), history }, reports: [] }).wait.text;
+			return describeAddress(a, { traffic: { addresses: new Map([["jobs", a]]), balances: new Map(), history, missing: [] }, reports: [] }).wait.text;
 		});
 		document.body.append("waiting times: " + texts.join(", "));
 	}), true`)

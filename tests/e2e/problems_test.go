@@ -420,3 +420,43 @@ func TestProblems_DeniedThenAdmitted(t *testing.T) {
 		wantProblems(t, "the user is admitted", r)
 	})
 }
+
+// A clean stop is no problem, but it is recorded until the router returns or is forgotten.
+func TestStoppedRouters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := edgeNetwork(t, bubble.Options{})
+		a, begun := n.Router("A"), time.Now()
+		want := func(why string, want ...string) {
+			t.Helper()
+			var got []string
+			for _, r := range a.Inside().StoppedRouters() {
+				got = append(got, fmt.Sprintf("%s edge=%v minute=%d", r.ID, r.Edge, r.Since.Sub(begun)/time.Minute))
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("%s: the stopped routers are %q, want %q", why, got, want)
+			}
+		}
+		want("at first")
+		n.e.Stop()
+		wait(120)
+		n.Router("B").Stop()
+		wait(3600)
+		want("an hour later", "B edge=false minute=2", "E edge=true minute=0")
+		if ids := a.Inside().UnreachableRouters(); len(ids) > 0 {
+			t.Errorf("%q count as unreachable", ids)
+		}
+		n.e.Restart()
+		n.Router("B").Restart()
+		wait(30)
+		want("when they are back")
+
+		n.up.Cut()
+		n.Router("B").Stop()
+		wait(30)
+		if !a.Inside().Forget("B") {
+			t.Error("B cannot be forgotten")
+		}
+		wait(1)
+		want("when B is forgotten, and E is lost")
+	})
+}

@@ -36,7 +36,7 @@ func Manage() *cli.Command {
 			"   update NAME=VALUE...     change the entity with --name or --identity\n" +
 			"   delete                   delete the entity with --name or --identity\n" +
 			"   close NUMBER             close the connection with this number\n" +
-			"   forget ROUTER            have all routers stop reporting that ROUTER is lost\n" +
+			"   forget ROUTER            have all routers stop reporting ROUTER as lost or stopped\n" +
 			"   unsubscribe NAME         end a shared or durable subscription that has no worker, and drop its messages\n" +
 			"   reattach [ADDRESS...]    complete pending changes of address settings at all routers, by disconnecting clients\n" +
 			"   get-log [limit=N]        print the latest lines of the log\n" +

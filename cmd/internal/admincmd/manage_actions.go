@@ -106,13 +106,20 @@ func (m *managing) forgetRouter(ctx context.Context) error {
 	}
 	found := false
 	silent := false
+	list := "lost"
 	for _, node := range nodes {
 		_, err := node.Call(ctx, &management.Request{Operation: "DELETE", Type: management.FullType("problem"), Name: string(measure.LostRouter) + "/" + lost})
+		if isUnlisted(err) {
+			_, err = node.Call(ctx, &management.Request{Operation: "DELETE", Type: management.FullType("stoppedRouter"), Name: "stoppedRouter/" + lost})
+			if err == nil {
+				list = "stopped"
+			}
+		}
 		var refused *management.StatusError
 		switch {
 		case err == nil:
 			found = true
-		case errors.As(err, &refused) && (refused.Code == 404 || refused.Code == 400): // Qpid Dispatch has no such list
+		case isUnlisted(err):
 		case errors.As(err, &refused):
 			return err
 		default:
@@ -124,9 +131,15 @@ func (m *managing) forgetRouter(ctx context.Context) error {
 	case silent:
 		return command.Messagesf("some routers did not answer, and may still report %s as lost; run the command again later", lost)
 	case !found:
-		return fmt.Errorf("no router reports that %s is lost; \"sluice stat problems\" lists lost routers", lost)
+		return fmt.Errorf("no router reports that %s is lost or stopped; \"sluice stat problems --all\" lists such routers", lost)
 	}
-	return m.say(lost + " was taken off the list of lost routers")
+	return m.say(lost + " was taken off the list of " + list + " routers")
+}
+
+// isUnlisted reports whether a router has answered that it lacks an entity, or its type, as Qpid Dispatch does.
+func isUnlisted(err error) bool {
+	var refused *management.StatusError
+	return errors.As(err, &refused) && (refused.Code == 404 || refused.Code == 400)
 }
 
 // say prints a sentence.

@@ -149,6 +149,9 @@ func (l *Look) part(ctx context.Context, v *View, routers []Router, number int) 
 		return failed
 	}
 	l.noteLacking(v, sources)
+	if v.causes && l.everyProblem == nil {
+		l.noteStopped(ctx, sources)
+	}
 	columns, counters := l.columns(v, served)
 	sorted, err := l.sorted(v, served)
 	if err != nil {

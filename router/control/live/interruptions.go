@@ -65,16 +65,19 @@ func (h *interruptions) expire(now time.Time) {
 
 // Closed records why a connection has ended while the router keeps running. The cause may be nil.
 func (st *State) Closed(c *Connection, cause *transport.CloseCause) {
-	if cause == nil || !cause.Remote {
-		st.Vanished(c)
+	why := ""
+	if cause != nil && cause.Err != nil {
+		why = cause.Err.Description
+	}
+	switch {
+	case cause == nil || !cause.Remote:
+		st.noteAbsentEdge(c, false)
+	case strings.Contains(why, problems.ShuttingDown):
+		st.noteAbsentEdge(c, true)
 	}
 	router := c.Role.BetweenRouters()
 	if !c.Opened || (!router && c.Role != config.RoleRouteContainer) {
 		return
-	}
-	why := ""
-	if cause != nil && cause.Err != nil {
-		why = cause.Err.Description
 	}
 	broken, now, h := cause == nil || cause.Lost, time.Now(), &st.interruptions
 	st.mu.Lock()

@@ -24,6 +24,7 @@ type Desk struct {
 	body     encoding.Map              // of the request to make it
 	asker    string                    // where the reply to that request goes
 	made     map[*kind]map[string]bool // identities of what has been made, of which some may have gone
+	requests requestCounts
 	versions versions
 	retained retained
 	now      func() time.Time
@@ -33,10 +34,11 @@ type Desk struct {
 func NewDesk(r Router) *Desk {
 	d := &Desk{router: r, byName: make(map[string]*kind), made: make(map[*kind]map[string]bool), versions: versions{seed: maphash.MakeSeed()}}
 	d.now = time.Now
+	d.requests = make(requestCounts)
 	d.retained.pool = r.Memory()
 	made := map[string]*kind{}
 	for _, k := range []*kind{
-		d.trafficKind(), d.subscriptionKind(), d.certificateKind(), d.refusalKind(),
+		d.trafficKind(), d.subscriptionKind(), d.certificateKind(), d.refusalKind(), d.stoppedRouterKind(),
 		d.routerKind(), d.connectionKind(), d.linkKind(), d.addressKind(), d.nodeKind(), d.configAddressKind(), d.autoLinkKind(), d.exchangeKind(), d.bindingKind(), d.linkRouteKind(), d.connectionRouteKind(),
 		d.listenerKind(), d.connectorKind(), d.sslProfileKind(), d.proxyProfileKind(), d.authServiceKind(), d.providerKind(), d.poolKind(), d.policyKind(), d.vhostKind(), d.vhostStatsKind(), d.logKind(), d.logStatsKind(), d.managementKind(), d.dummyKind(), d.problemKind(),
 	} {
@@ -120,6 +122,7 @@ func tooLarge() *Status {
 
 func (d *Desk) do(q *request) (*reply, error) {
 	d.asker = q.replyTo
+	d.requests.add(q.replyTo)
 	if q.err != nil {
 		return nil, q.err
 	}

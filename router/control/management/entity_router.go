@@ -41,6 +41,7 @@ func (d *Desk) routerKind() *kind {
 			v["sectionDigests"] = digests
 		}
 		v["unreachableRouters"] = texts(d.router.UnreachableRouters())
+		v["managementRequests"] = d.requests.without(c.ID)
 		return k.fill(to, routerID, v)
 	}
 	k.row = func(id string, to []any) ([]any, bool) {
@@ -73,7 +74,7 @@ func (d *Desk) routerKind() *kind {
 // needsOverview reports whether an attribute of the router may need a walk over all links and addresses. Each command
 // begins by asking for some of the others.
 func needsOverview(attribute string) bool {
-	return !slices.Contains([]string{"id", "name", "identity", "type", "mode", "unreachableRouters"}, attribute)
+	return !slices.Contains([]string{"id", "name", "identity", "type", "mode", "unreachableRouters", "managementRequests"}, attribute)
 }
 
 func routerValues(c *config.Router, s *measure.Snapshot, changes []string) map[string]any {

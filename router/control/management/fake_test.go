@@ -153,6 +153,7 @@ func (f *fake) Memory() *buffers.Pool                                { return ni
 func (f *fake) Confined() bool                                       { return false }
 func (f *fake) Refusals() []measure.Refusal                          { return nil }
 func (f *fake) LoadedCertificates() []tlsprofile.Loaded              { return nil }
+func (f *fake) StoppedRouters() []measure.StoppedRouter              { return nil }
 func (f *fake) UnreachableRouters() []string                         { return nil }
 func (f *fake) LoginsJSON() ([]byte, error)                          { return []byte("[]"), nil }
 func (f *fake) Trace(*trace.Query, *trace.Arrival, *trace.Step, int) {}

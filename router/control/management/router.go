@@ -92,6 +92,8 @@ type Reports interface {
 	LoadedCertificates() []tlsprofile.Loaded
 	// UnreachableRouters returns the IDs of the routers that may hold messages, and that this router cannot reach.
 	UnreachableRouters() []string
+	// StoppedRouters returns the routers that have shut down cleanly, and have neither returned nor been forgotten.
+	StoppedRouters() []measure.StoppedRouter
 	// LoginsJSON describes the open connections, for "check --diff".
 	LoginsJSON() ([]byte, error)
 	// Trace fills in this router's step of a trace. It is a [trace.Tracer].

@@ -6,6 +6,13 @@ import (
 	"sluice/router/peer/admission"
 )
 
+// A StoppedRouter has shut down cleanly, and has not returned.
+type StoppedRouter struct {
+	ID    string
+	Edge  bool
+	Since time.Time
+}
+
 // Mesh is what a router measures of the others, at one moment.
 type Mesh struct {
 	Joined    bool

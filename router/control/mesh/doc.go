@@ -43,7 +43,7 @@
 // that there are now. RemoteLSMaxAge after a router was heard last all of it is forgotten.
 //
 // A router that has lost its path is on the list of Lost until it is back, or until Forget. One whose last link state names no
-// peers was stopped in order (Leave), and is not.
+// peers was stopped in order (Leave), and is on the list of Stopped instead.
 //
 // Keys of all announced classes are shown, those of link routes (C, D, E, F) too.
 //

@@ -53,6 +53,7 @@ type Engine struct {
 	nextHops    nextHops
 	gone        []goneRouter // to be told behind Routes without them
 	lost        []Lost       // never changed in place
+	stopped     []Lost       // likewise
 
 	edges int // peers in the link states of all others
 	keys  int // mobile keys of all others

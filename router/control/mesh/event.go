@@ -46,7 +46,7 @@ type LocalRemove struct{ Key string }
 // its links are lost. It can still be reached itself.
 type Leave struct{}
 
-// Forget takes a router off the list of those that are lost.
+// Forget takes a router off the lists of lost and stopped routers.
 type Forget struct{ Router string }
 
 func (Leave) event()       {}

@@ -13,27 +13,34 @@ type Lost struct {
 	Since time.Time
 }
 
-// lose remembers a router whose path has gone, unless it has said that it would end.
+// lose remembers a router whose path has gone: as stopped if it has said that it would end, and otherwise as lost.
 func (e *Engine) lose(r *router) {
-	if r.isLeaving() {
-		return
-	}
 	e.find(r.id)
-	if len(e.lost) >= e.cfg.MaxRouters {
-		e.lost = e.lost[1:]
+	list := &e.lost
+	if r.isLeaving() {
+		list = &e.stopped
 	}
-	e.lost = append(slices.Clone(e.lost), Lost{ID: r.id, Since: e.now})
+	if len(*list) >= e.cfg.MaxRouters {
+		*list = (*list)[1:]
+	}
+	*list = append(slices.Clone(*list), Lost{ID: r.id, Since: e.now})
 }
 
-// find takes a router off the list of those that are lost.
+// find takes a router off the lists of lost and stopped routers.
 func (e *Engine) find(id string) {
-	if slices.ContainsFunc(e.lost, func(l Lost) bool { return l.ID == id }) {
-		e.lost = slices.DeleteFunc(slices.Clone(e.lost), func(l Lost) bool { return l.ID == id })
+	matches := func(l Lost) bool { return l.ID == id }
+	for _, list := range []*[]Lost{&e.lost, &e.stopped} {
+		if slices.ContainsFunc(*list, matches) {
+			*list = slices.DeleteFunc(slices.Clone(*list), matches)
+		}
 	}
 }
 
 // Lost returns the routers that are lost, in the order in which they went. The slice does not change.
 func (e *Engine) Lost() []Lost { return e.lost }
+
+// Stopped is like Lost, for the routers that have shut down cleanly.
+func (e *Engine) Stopped() []Lost { return e.stopped }
 
 func (r *router) isLeaving() bool { return r.hasLS && len(r.ls.peers) == 0 }
 

@@ -18,6 +18,7 @@ type Status struct {
 	Neighbors []NeighborStatus
 	Routers   []mesh.Route
 	Lost      []mesh.Lost
+	Stopped   []mesh.Lost
 	Addresses int             // remote ones
 	Omitted   []omitted.Group // what waits for room
 }
@@ -52,11 +53,13 @@ func (n *Network) report(now time.Time, applied bool) {
 	watcher := n.watcher.Load()
 	last, lost, leftOut := n.status.Load(), n.engine.Lost(), slices.Concat(n.engine.Omitted(), n.summaries.omitted(), n.memory.omitted(now))
 	unchanged := n.reported.routes == n.routes && slices.Equal(last.Lost, lost) && slices.Equal(last.Omitted, leftOut)
+	unchanged = unchanged && slices.Equal(last.Stopped, n.engine.Stopped())
 	if watcher == nil && last.Joined && unchanged && now.Sub(n.reported.at) < reportInterval {
 		return
 	}
 	n.reported.routes, n.reported.at = n.routes, now
 	s := &Status{Self: n.cfg.Engine.ID, Joined: last.Joined, Addresses: len(n.reach) + n.dormant.count, Lost: lost, Omitted: leftOut}
+	s.Stopped = n.engine.Stopped()
 	inUse := 0 // trunks that lead to neighbours
 	if r := n.routes; r != nil {
 		s.Radius, s.Routers = r.Radius, r.Routers

@@ -1,21 +1,26 @@
 // Requests to the management of routers.
 
 import { Connection, encodeMessage } from "./amqp.js";
-import { ListSizes, oneOf } from "./selection.js";
+import { Roster } from "./roster.js";
+import { ListSizes } from "./selection.js";
 
 const TYPE = "org.apache.qpid.dispatch.";
 const TIMEOUT = 5000; // milliseconds
+const PROBE_WAIT = 1000; // milliseconds
 const PAGE = 500; // rows of one answer: what is read at once keeps the page waiting
 const MAX_READ = 20000; // rows of one list
 const SCHEMA_TTL = 300_000; // a router may be upgraded while the page is open
 
 export class Management {
   sizes = new ListSizes();
+  roster = new Roster(this);
   /** The ID of the router that the page is connected to. */
   self = "";
   /** @type {Map<string, number>} How many requests each router has answered. */
   answered = new Map();
   container = `sluice-console-${Math.random().toString(36).slice(2, 8)}`;
+  /** @type {Map<string, Promise<unknown>>} By router, while a probe has no answer. */
+  #probes = new Map();
 
   /** Logs in. */
   static async open(login) {
@@ -146,20 +151,21 @@ export class Management {
     return this.request(router, { operation: "GET-LOG", type: "org.amqp.management", limit });
   }
 
-  /** Returns the routers that can be asked: this one first, then the others of the mesh and their edge routers. */
-  async routers() {
-    const here = { id: this.self };
-    this.mode ??= (await this.query(here, "router", ["mode"]))[0].mode; // the router entity sums over all links
-    const { mode } = this;
-    here.edge = mode === "edge";
-    const edgeConnections = (r) => this.query(r, "connection", ["container", "role"], { where: [oneOf("role", ["edge"])] });
-    const uplinks = here.edge ? await edgeConnections(here) : [];
-    const nearest = mode === "interior" ? [here] : uplinks.filter((c) => c.role === "edge" && c.container).map((c) => ({ id: c.container }));
-    const nodes = (await this.each(nearest, (r) => this.query(r, "router.node", ["id"]))).flatMap(({ result }) => result ?? []);
-    const interior = [here, ...[...new Set(nodes.map((n) => n.id))].filter((id) => id !== here.id).map((id) => ({ id, edge: false }))];
-    const edges = await this.each(interior.filter((r) => !r.edge), edgeConnections);
-    const names = new Set(edges.flatMap(({ result }) => result ?? []).filter((c) => c.role === "edge" && c.container && c.container !== here.id).map((c) => c.container));
-    return [...interior, ...[...names].map((id) => ({ id, edge: true }))];
+  /** Returns the routers of the mesh that have not stopped, this one first. */
+  routers() {
+    return this.roster.list();
+  }
+
+  /**
+   * Finds out whether a silent router answers again. It waits only briefly, because that router must not delay every view.
+   * @param {import("./types.js").Router} router
+   */
+  #probe(router) {
+    if (!this.#probes.has(router.id)) {
+      const answer = this.request(router, { operation: "GET-ANNOTATIONS", type: "org.amqp.management" }).catch(() => {}).then(() => this.#probes.delete(router.id));
+      this.#probes.set(router.id, Promise.race([answer, new Promise((resolve) => { setTimeout(resolve, PROBE_WAIT); })]));
+    }
+    return this.#probes.get(router.id);
   }
 
   /**
@@ -172,10 +178,9 @@ export class Management {
   each(routers, ask) {
     return Promise.all(routers.map(async (router) => {
       try {
-        if (this.silent.has(router.id)) { // it must not delay every view
-          router.probe ??= this.request(router, { operation: "GET-ANNOTATIONS", type: "org.amqp.management" }).catch(() => {}).then(() => { router.probe = null; });
-          throw new Error(`router ${router.id} does not answer`);
-        }
+        if (router.unreachable) throw new Error(`router ${router.id} cannot be reached`);
+        if (this.silent.has(router.id)) await this.#probe(router);
+        if (this.silent.has(router.id)) throw new Error(`router ${router.id} does not answer`);
         return { router, result: await ask(router) };
       } catch (error) {
         if (this.connection.over) throw this.connection.over;

@@ -18,23 +18,35 @@ function locate(p, router) {
   return { ...p, router, command: localCommand(p.command), connection: p.connectionId == null ? null : `${router.id}/${p.connectionId}` };
 }
 
-/** Sets page.reports to what all routers report, and page.problems to one report for each cause. */
+/**
+ * Sets page.reports to what all routers report, and page.problems to one report for each cause. It also updates page.routers
+ * if a router has left or returned, which would otherwise look like a router that does not answer.
+ * @param {import("./types.js").Page} page
+ */
 export async function findProblems(page) {
   const m = page.management;
-  const answers = await m.each(page.routers, (r) => m.query(r, "problem", NAMES));
-  const list = answers.flatMap(({ router, result }) => result?.map((p) => locate(p, router))
-    ?? { kind: "silent-router", identity: "silent", router, critical: true, rank: -1, heading: `Router ${router.id} does not answer` });
-  const lost = new Set(list.filter((p) => p.kind === "lost-router").map((p) => p.subject));
-  // One cause is one problem: the first of its reports, unless it is only an effect of another. Each router that holds
-  // messages is listed all the same. "sluice stat" has the same rules (causes.go).
-  const explained = new Set(list.flatMap((p) => (p.explains ?? []).filter((effect) => effect !== p.cause))), listed = new Set();
-  page.reports = list.sort((a, b) => b.critical - a.critical || a.rank - b.rank || (b.waiting ?? 0) - (a.waiting ?? 0) || a.since - b.since);
-  const distinct = list.filter((p) => {
-    if (p.kind === "silent-router") return !lost.has(p.router.id);
-    return p.cause == null || ((!listed.has(p.cause) || p.waiting > 0) && listed.add(p.cause));
-  });
+  const [answers, changed] = await Promise.all([m.each(page.routers, (r) => m.query(r, "problem", NAMES)), m.roster.changed()]);
+  if (changed) page.routers = await m.routers();
+  const reports = answers.flatMap(({ router, result }) => result?.map((p) => locate(p, router)) ?? []);
+  const lost = new Set(reports.filter((p) => p.kind === "lost-router").map((p) => p.subject));
+  const silent = m.roster.silent(answers).filter((router) => !lost.has(router.id))
+    .map((router) => ({ kind: "silent-router", identity: "silent", router, critical: true, rank: -1, heading: `Router ${router.id} does not answer` }));
+  page.reports = worstFirst([...silent, ...reports]);
+  page.problems = rootCauses(page.reports);
+}
+
+/** @param {import("./types.js").Entity[]} reports */
+export const worstFirst = (reports) => reports.sort((a, b) => b.critical - a.critical || a.rank - b.rank || (b.waiting ?? 0) - (a.waiting ?? 0) || a.since - b.since);
+
+/**
+ * Removes the reports that repeat a cause, or that another problem explains. "sluice stat" has the same rules (causes.go).
+ * @param {import("./types.js").Entity[]} reports worst first
+ */
+export function rootCauses(reports) {
+  const explained = new Set(reports.flatMap((p) => (p.explains ?? []).filter((/** @type {string} */ effect) => effect !== p.cause))), listed = new Set();
+  const distinct = reports.filter((p) => p.cause == null || ((!listed.has(p.cause) || p.waiting > 0) && listed.add(p.cause)));
   const effects = distinct.filter((p) => explained.has(p.cause) && p.kind === "no-receivers");
-  page.problems = [...distinct.filter((p) => !explained.has(p.cause)), ...effects];
+  return [...distinct.filter((p) => !explained.has(p.cause)), ...effects];
 }
 
 /** The most problems of one kind or cause that get an entry each. "sluice stat" has the same rules (fold.go). */

@@ -6,7 +6,7 @@ import { ADDRESS, LINK, deriveTraffic } from "./dispatch.js";
 import { peerKind } from "./peers.js";
 import { MAX_ROWS, oneOf } from "./selection.js";
 import { wildcardIndex } from "./wildcards.js";
-import { addressOf } from "./words.js";
+import { addressOf, number } from "./words.js";
 
 /** @typedef {import("./types.js").Entity} Entity */
 /** @typedef {import("./types.js").Page} Page */
@@ -40,6 +40,14 @@ const isPartial = (rows) => rows.length < (rows.listed ?? 0);
  */
 export const unusedAddress = (name) => ({ key: name, name, patterns: [], ...Object.fromEntries(SUMMED.map((n) => [n, 0])) });
 
+/**
+ * Marks the counts among some tiles as lower bounds, if routers are missing.
+ * @param {Record<string, import("./types.js").Content | number>} figures
+ * @param {Traffic} traffic
+ */
+export const lowerBounds = (figures, { missing }) => Object.fromEntries(Object.entries(figures)
+  .map(([label, value]) => [label, missing.length && typeof value === "number" ? `${number(value)}+` : value]));
+
 export class Traffic {
   /** Its subjects are "mesh", "router/ID", "address/NAME" and "connection/ROUTER/IDENTITY". */
   history = new History();
@@ -57,6 +65,8 @@ export class Traffic {
   connections = [];
   /** @type {Entity[]} The connections whose rates the view shows. */
   watched = [];
+  /** @type {string[]} Routers that have not answered, or are out of reach. */
+  missing = [];
   /** @type {string[]} Routers whose figures are missing or truncated. */
   incomplete = [];
   /** @type {Map<string, number>} By router, the clients that are not among the connections. */
@@ -80,8 +90,9 @@ export class Traffic {
     const answers = results.flatMap(({ result }) => result ?? []);
     const complete = await completeSums(page, answers), wildcardsOf = wildcardIndex(await patternRows(page, answers));
     this.#due = at + (refocused ? 900 : Math.min(Math.max(900, 5 * (performance.now() - at)), MAX_INTERVAL / 4));
-    this.incomplete = results.filter(({ result: a }) => !a || a.connections.cut || a.addresses.cut || a.addresses.totals?.incomplete || a.links?.cut)
-      .map(({ router }) => router.id);
+    this.missing = [...results.filter(({ result }) => !result).map(({ router }) => router.id), ...m.roster.cutOff ? ["the rest of the mesh"] : []];
+    const truncated = answers.filter((a) => a.connections.cut || a.addresses.cut || a.addresses.totals?.incomplete || a.links?.cut);
+    this.incomplete = [...this.missing, ...truncated.map(({ router }) => router.id)];
     const before = this.addresses, partial = answers.some((a) => isPartial(a.addresses));
     this.history.next(at, [...partial ? ["address/"] : [], ...answers.filter((a) => isPartial(a.connections)).map((a) => `connection/${a.router.id}/`)]);
     this.addresses = new Map();

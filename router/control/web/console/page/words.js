@@ -35,6 +35,12 @@ export function clock(seconds) {
   return t.toLocaleString("en-GB", today ? { timeStyle: "short" } : { dateStyle: "medium", timeStyle: "short" });
 }
 
+/**
+ * Routers quote names as Go does, for terminals and logs. This removes the backslashes before a name's own quotes and backslashes.
+ * @param {string} text
+ */
+export const unescapeNames = (text) => text.replace(/"(?:[^"\\]|\\.)*"/g, (name) => name.replace(/\\(["\\])/g, "$1"));
+
 /** The address that a key of the router's address table stands for; null if clients do not use it. */
 export function addressOf(key) {
   return /^M[0-9F]/.test(key ?? "") && !/^M0(\$management|_\$|_topo|_edge|\$qd)/.test(key) ? key.slice(2) : null;

@@ -3,22 +3,53 @@
 import { Deltas, History } from "../history.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
-/** @typedef {import("../types.js").Page} Page */
 /** @typedef {import("./graph.js").Answer} Answer */
+
+/** How many requests another console may have in flight to one router. */
+const IN_FLIGHT = 4;
 
 /** @type {(from: string, to: string) => string} */
 const hop = (from, to) => `${from}\0${to}`;
 
-/** The page's requests and their replies cross the same links. They are subtracted, or every line would look busy. */
+/** @typedef {{from: string, to: string, key: string, count: number}} Requests A count of the requests from one router's clients to another router. */
+
+/**
+ * Counts the management requests between routers, separately for this page and for all other consoles and commands. Qpid Dispatch
+ * and sluice 0.8 count none, so only this page's requests to them are known.
+ * @param {import("../management.js").Management} m
+ * @param {import("../types.js").Router[]} routers
+ * @returns {Promise<{own: Requests[], others: Requests[]}>}
+ */
+export async function countRequests(m, routers) {
+  const answers = await m.each(routers, async (r) => {
+    const known = routers.length > 1 && await m.supports(r, "router");
+    return known && known.includes("managementRequests") ? (await m.query(r, "router", ["managementRequests"]))[0].managementRequests : {};
+  });
+  /** @param {string} to */
+  const answered = (to) => m.answered.get(to) ?? 0;
+  return {
+    own: routers.map(({ id: to }) => ({ from: m.self, to, key: `own ${m.container} ${to}`, count: answered(to) })),
+    others: answers.flatMap(({ router: { id: to }, result }) => Object.entries(result ?? {})
+      .map(([from, count]) => ({ from, to, key: `others ${m.container} ${hop(from, to)}`, count: count - (from === m.self ? answered(to) : 0) }))),
+  };
+}
+
+/** Management requests and their replies cross the same links as other messages. They are subtracted, or every line would look busy. */
 export class Flows {
   #history = new History();
   #deltas = new Deltas();
+  /** @type {Map<string, number>} The counts of requests at the previous poll, by key. */
+  #requests = new Map();
+  /** @type {Set<string>} The routers whose counts of other clients' requests the previous poll has. */
+  #asked = new Set();
 
   /**
    * @param {Answer[]} answers
-   * @param {Page} page
+   * @param {Entity[]} connections
+   * @param {{own: Requests[], others: Requests[]}} before the requests before the links were read
+   * @param {{own: Requests[], others: Requests[]}} after
    */
-  record(answers, { management: m, traffic }) {
+  record(answers, connections, before, after) {
     this.#history.next(performance.now());
     this.#deltas.next(true);
     for (const { router, result } of answers) {
@@ -28,14 +59,24 @@ export class Flows {
         else if (role === "route-container") this.#history.add(hop(container, router.id), "messages", count);
       }
     }
-    const path = paths(answers, traffic.connections);
-    for (const { router: { id } } of answers) {
-      const count = this.#deltas.of(`requests ${m.container} ${id}`, m.answered.get(id));
-      for (const step of [...path(m.self, id), ...path(id, m.self)]) {
-        this.#history.add(step, "messages", -count);
-        this.#history.add(step, "routers", 1);
+    const path = paths(answers, connections), earlier = new Map(before.others.map((r) => [r.key, r.count]));
+    /** @type {(requests: Requests, uncertain: number) => void} */
+    const subtract = ({ from, to, key, count }, uncertain) => {
+      const increase = Math.max(0, count - (this.#requests.get(key) ?? (this.#asked.has(to) ? 0 : count)));
+      for (const step of [...path(from, to), ...path(to, from)]) {
+        this.#history.add(step, "messages", -increase);
+        this.#history.add(step, "uncertain", uncertain);
       }
+    };
+    // While the links are read, one request or reply may be in flight. Other clients' requests go on meanwhile, and may have
+    // crossed a link before or after it was read.
+    for (const requests of after.own) subtract(requests, 1);
+    for (const requests of after.others) {
+      const active = requests.count !== this.#requests.get(requests.key);
+      subtract(requests, active ? Math.abs(requests.count - (earlier.get(requests.key) ?? 0)) + IN_FLIGHT : 0);
     }
+    this.#requests = new Map([...after.own, ...after.others].map((r) => [r.key, r.count]));
+    this.#asked = new Set(answers.filter((a) => a.result).map((a) => a.router.id));
   }
 
   /**
@@ -43,10 +84,9 @@ export class Flows {
    * @param {string} to
    */
   rate(from, to) {
-    const { sum, time } = this.#history.increase(hop(from, to), "messages");
-    // While the links are read, one request or reply may be in flight for each router that is asked over this hop.
-    const inFlight = this.#history.levels(hop(from, to), "routers").at(-1)?.value ?? 0;
-    return sum > inFlight ? (1000 * sum) / time : 0;
+    const { sum, time } = this.#history.increase(hop(from, to), "messages"), levels = this.#history.levels(hop(from, to), "uncertain");
+    const recent = levels.filter(({ at }) => levels[levels.length - 1].at - at <= time + 1);
+    return sum > Math.max(0, ...recent.map(({ value }) => value ?? 0)) ? (1000 * sum) / time : 0;
   }
 }
 

@@ -4,7 +4,7 @@ import { viewURL } from "../parts.js";
 import { withholdsCredit } from "../peers.js";
 import { MAX_ROWS, oneOf } from "../selection.js";
 import { clock } from "../words.js";
-import { Flows } from "./flows.js";
+import { Flows, countRequests } from "./flows.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
 /** @typedef {import("../types.js").Page} Page */
@@ -24,12 +24,15 @@ export async function loadMesh(page) {
     connectors: await m.query(r, "connector", ["name", "role", "remoteContainer"]),
     nodes: r.edge ? [] : await m.query(r, "router.node", ["id", "cost", "nextHop"]),
   }));
-  await page.polled; // Flows needs a moment without other requests
-  const links = await m.each(answers.map((a) => a.router), (r) => neighbourLinks(page, r));
+  await page.polled; // Flows needs a moment without other requests of this page
+  const routers = answers.map((a) => a.router);
+  const before = await countRequests(m, routers);
+  const links = await m.each(routers, (r) => neighbourLinks(page, r));
+  const after = await countRequests(m, routers);
   answers.forEach(({ result }, i) => {
     if (result) result.links = links[i].result;
   });
-  flows.record(answers, page);
+  flows.record(answers, page.traffic.connections, before, after);
   return answers;
 }
 
@@ -59,10 +62,13 @@ export class Graph {
     for (const p of reports) {
       if (p.kind === "lost-router") flag(this.#node(p.subject, p.text.startsWith("edge ") ? "edge" : "interior"), "severe", `lost since ${clock(p.since)}`);
     }
+    for (const r of management.roster.stopped) {
+      Object.assign(this.#node(r.id, r.edge ? "edge" : "interior"), { stopped: true, level: "mild", state: `stopped ${clock(r.since)}` });
+    }
     for (const { router, result } of answers) {
       const node = this.#node(router.id, router.edge ? "edge" : "interior");
       node.here = router.id === management.self;
-      if (!result) flag(node, "severe", "does not answer");
+      if (!result && !node.stopped) flag(node, "severe", router.unreachable ? "unreachable" : "does not answer");
     }
     for (const c of traffic.connections) if (c.role !== "normal" && c.container) this.#addConnection(c, traffic.history);
     for (const { router, result } of answers) {

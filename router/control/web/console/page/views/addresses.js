@@ -7,7 +7,7 @@ import { facts, linkTo, missingNote, pill, stateColumn, tiles, trafficFigures } 
 import { oneOf } from "../selection.js";
 import { describeAddress } from "../states.js";
 import { Table } from "../table.js";
-import { BY_STATE, unusedAddress } from "../traffic.js";
+import { BY_STATE, lowerBounds, unusedAddress } from "../traffic.js";
 import { Rates, duration, many, number, rate } from "../words.js";
 import { linkColumns } from "./links.js";
 import { problemList } from "./problems.js";
@@ -59,11 +59,12 @@ export default {
   },
 
   render({ name, links, subscriptions, patterns }, page) {
-    const { addresses, history, incomplete, omitted } = page.traffic;
+    const { addresses, history, incomplete, missing, omitted } = page.traffic;
     if (!name) {
       return [
-        h("h1", {}, "Addresses"), h("p", { class: "quiet" }, "Clients send messages to an address, and receive messages from it."), table.search(page, "Search addresses"),
-        table.render([...addresses.keys()].sort().map((key) => describeAddress(addresses.get(key), page)), page, omitted), missingNote(incomplete),
+        h("h1", {}, "Addresses"), h("p", { class: "quiet" }, "Clients send messages to an address, and receive messages from it."),
+        missingNote(incomplete), table.search(page, "Search addresses"),
+        table.render([...addresses.keys()].sort().map((key) => describeAddress(addresses.get(key), page)), page, omitted),
       ];
     }
     if (test.address !== name) {
@@ -76,13 +77,15 @@ export default {
     const ownDeliveries = !topic || !patterns.length; // a wildcard counts what it gets under its own name
     const side = (sends, broker = false) => links.filter((l) => l.sends === sends && l.broker === broker).sort((x, y) => y.bad - x.bad || Boolean(y.failures) - Boolean(x.failures));
     /** @type {(title: string, list: Table, rows: import("../types.js").Entity[], none: string) => unknown[]} */
-    const clients = (title, list, rows, none) => [h("h2", {}, `${title} (${rows.length})`), rows.length ? list.render(rows, page) : h("p", { class: "quiet" }, none)];
+    const clients = (title, list, rows, none) => [h("h2", {}, `${title} (${rows.length})`),
+      rows.length ? list.render(rows, page) : h("p", { class: "quiet" }, missing.length ? "None at the routers that answer." : none)];
     return [
       h("p", { class: "back" }, h("a", { href: "#/addresses" }, "← All addresses")),
       h("div", { class: "heading" }, h("h1", {}, name), pill(a)),
       h("p", { class: "quiet" }, h("span", { class: a.level }, `${a.reason}. `), explain[routing(a)]),
+      missingNote([...new Set([...incomplete, ...topic ? subscriptions.missing : []])]),
       problemList(page.problems.filter((p) => p.address === name || p.subject === name || (topic && patterns.includes(p.subject))), page),
-      tiles({ ...trafficFigures(history, `address/${name}`), ...!ownDeliveries && { Delivered: null }, Paused: a.workQueue && !a.pausedUnknown && a.paused, Subscriptions: topic && subscriptions.rows.length + subscriptions.omitted }),
+      tiles(lowerBounds({ ...trafficFigures(history, `address/${name}`), ...!ownDeliveries && { Delivered: null }, Paused: a.workQueue && !a.pausedUnknown && a.paused, Subscriptions: topic && subscriptions.rows.length + subscriptions.omitted }, page.traffic)),
       a.workQueue && workQueueCard(a),
       balanceCard(page.traffic, `address/${name}`, attempts(a)),
       trafficCharts(history, `address/${name}`, ownDeliveries),
@@ -90,7 +93,6 @@ export default {
       clients("Receivers", ownDeliveries ? receivers : subscribers, side(false), topic ? "No receiver is connected to a matching subscription." : "Nobody receives from this address."),
       links.some((l) => l.broker) && [clients("To brokers", toBrokers, side(false, true), "No links."), clients("From brokers", fromBrokers, side(true, true), "No links.")],
       topic && subscriptions.rows.length > 0 && [h("h2", {}, "Matching subscriptions"), subscriptionTable.render(subscriptions.rows, page, subscriptions.omitted)],
-      topic && missingNote(subscriptions.missing),
       testBox(page, a),
     ];
   },

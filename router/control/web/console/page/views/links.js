@@ -1,6 +1,6 @@
 import { h } from "../dom.js";
 import { loadLinks } from "../links.js";
-import { linkTo, peerLink, routerColumn } from "../parts.js";
+import { linkTo, missingNote, peerLink, routerColumn } from "../parts.js";
 import { fullName } from "../peers.js";
 import { Table } from "../table.js";
 import { Rates, rate } from "../words.js";
@@ -27,6 +27,7 @@ export default {
   render: (links, page) => [
     h("h1", {}, "Links"),
     h("p", { class: "quiet" }, "A client has one link for each address that it sends to or receives from."),
+    missingNote(page.traffic.missing),
     table.search(page, "Search links"),
     table.render(links, page, links.omitted),
   ],

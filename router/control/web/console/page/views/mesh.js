@@ -42,7 +42,7 @@ export default {
 function nodeRow(n, edges, traffic) {
   const neighbours = edges.filter((e) => !e.failing && (e.a === n || e.b === n)).map((e) => neighbour(e, n)).sort().join(", ");
   const row = { ...n, key: n.id, neighbours, state: n.state ?? "connected" };
-  if (n.level === "severe" || n.kind === "broker") return row;
+  if (n.level === "severe" || n.stopped || n.kind === "broker") return row;
   return { ...row, clients: traffic.clients(n.id), sent: traffic.history.rate(`router/${n.id}`, "fromClients"), delivered: traffic.history.rate(`router/${n.id}`, "toClients") };
 }
 

@@ -8,10 +8,10 @@ import { betweenRouters } from "../peers.js";
 import { foldProblems } from "../problems.js";
 import { describeAddress } from "../states.js";
 import { Table } from "../table.js";
-import { BY_ACTIVITY } from "../traffic.js";
+import { BY_ACTIVITY, lowerBounds } from "../traffic.js";
 import { many, number, rate } from "../words.js";
 import { addressColumns } from "./addresses.js";
-import { problemList } from "./problems.js";
+import { problemList, stoppedList } from "./problems.js";
 import { refusalColumns } from "./refusals.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
@@ -47,6 +47,13 @@ const throughput = (a) => Math.max(a.sent ?? 0, a.delivered ?? 0);
 const busiest = (addresses) => addresses.filter((a) => a.waiting || a.unsettled || throughput(a))
   .sort((a, b) => Math.floor(b.wait.seconds) - Math.floor(a.wait.seconds) || throughput(b) - throughput(a)).slice(0, SHOWN);
 
+/** @param {import("../types.js").Page} page */
+function verdict({ problems, traffic, management: { roster: { stopped } } }) {
+  if (problems.length) return many(foldProblems(problems).length, "problem");
+  if (stopped.length) return many(stopped.length, "router has stopped", "routers have stopped");
+  return traffic.missing.length ? "Not all routers answer" : "No problems found";
+}
+
 /** @type {import("../types.js").View<Entity[]>} */
 export default {
   title: "Overview",
@@ -64,17 +71,18 @@ export default {
     const addresses = [...traffic.addresses.values()].map((a) => describeAddress(a, page)), busy = busiest(addresses);
     const failing = addresses.filter((a) => failures(a.counts)).sort((a, b) => failures(b.counts) - failures(a.counts));
     return [
-      h("h1", {}, page.problems.length ? many(foldProblems(page.problems).length, "problem") : "No problems found"),
-      h("p", { class: "quiet" }, `${many(page.routers.length, "router")}, ${many(connections, "connection")}`),
+      h("h1", {}, verdict(page)),
+      h("p", { class: "quiet" }, `${many(page.routers.filter((r) => !r.unreachable).length, "router")}, ${many(connections, "connection")}`),
+      missingNote(traffic.incomplete),
       problemList(page.problems, page),
+      stoppedList(page.management.roster.stopped, page),
       busy.length > 0 && [h("h2", {}, "Busiest addresses"), busyTable.render(busy, page)],
       balanceCard(traffic, "mesh", [
         failing.length > 0 && [h("h3", {}, "Failed and discarded messages"), failureTable.render(failing, page)],
       ]),
-      tiles({ Clients: traffic.clients(), Addresses: exact ? value : `${number(value)}+`, ...trafficFigures(traffic.history, "mesh") }),
+      tiles(lowerBounds({ Clients: traffic.clients(), Addresses: exact ? value : `${number(value)}+`, ...trafficFigures(traffic.history, "mesh") }, traffic)),
       trafficCharts(traffic.history, "mesh"),
       refusals.length > 0 && [h("h2", {}, "Most frequent refusals"), refusalTable.render(refusals, page), linkTo("refusals", "", "All refusals")],
-      missingNote(traffic.incomplete),
     ];
   },
 };

@@ -7,7 +7,7 @@ import { facts, linkTo, missingNote, pill, stateColumn, tiles, trafficFigures } 
 import { Table } from "../table.js";
 import { bytes, duration } from "../words.js";
 import { connectionColumns, connectionRows } from "./connections.js";
-import { problemList } from "./problems.js";
+import { problemList, stoppedList } from "./problems.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
 
@@ -53,6 +53,8 @@ export default {
       ...page.problems.filter((p) => (p.kind === "lost-router" && p.subject === id) || (p.kind === "silent-router" && p.router.id === id)),
       ...page.reports.filter((p) => p.kind !== "lost-router" && p.kind !== "silent-router" && p.router.id === id),
     ], page);
+    const stopped = page.management.roster.stopped.filter((r) => r.id === id);
+    if (stopped.length) return [head, stoppedList(stopped, page)];
     if (!self) return [head, h("p", { class: "card empty" }, "This router cannot be reached."), problems];
     return [
       head,

@@ -22,6 +22,9 @@ const (
 	minLargeMessage     = 1 << 20
 	// backlogReserve protects small pools, in which a holder's share is only a few megabytes to begin with.
 	backlogReserve = 10 << 20
+	// A gathered message may pin this fraction of its size without using it (Content.Gather). Frames of the default sizes leave
+	// less than that of a full chunk unused.
+	unusedDivisor = 8
 	// gatherWithoutLimit is the budget in bytes of a pool without a limit.
 	gatherWithoutLimit = 2 << 30
 )
@@ -105,17 +108,69 @@ func (h *Holder) countGathered(n int64) {
 	h.add(-n)
 }
 
+// A GatherProgress is what Content.Gather remembers between the calls for one message. The zero value is for the first call.
+type GatherProgress struct {
+	done   int   // the number of pieces before the message's last chunk
+	packed int   // the number of pieces up to the last one that was packed; 0 for none
+	unused int64 // bytes that the message pins without using them, in the chunks that it has left unpacked
+}
+
 // Gather moves the chunks of an incomplete message into the budget for gathered messages. No outgoing link may be reading the
-// message yet, and the caller must have checked Holder.GatherRoom. The first call passes 0 for done, and each further call the
-// previous result. All calls for the messages of one holder must be made under one lock.
-func (c *Content) Gather(done int) int {
+// message yet, and the caller must have checked Holder.GatherRoom. All calls for the messages of one holder must be made under one
+// lock.
+//
+// A sender that is slower than the router leaves each read buffer partly filled. Gather therefore packs pieces into full chunks
+// once the message pins more than MaxChunk and an eighth of its size without using it. Smaller messages are never copied here.
+func (c *Content) Gather(progress *GatherProgress) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, p := range c.pieces[min(done, len(c.pieces)):] {
-		if chunk := p.s.c; chunk.holder != nil && !chunk.gathered {
-			chunk.gathered = true
-			chunk.holder.countGathered(int64(len(chunk.b)))
+	for progress.done < len(c.pieces) {
+		chunk := c.pieces[progress.done].s.c
+		chunk.markGathered()
+		end, unused := progress.done, int64(len(chunk.b))
+		for end < len(c.pieces) && c.pieces[end].s.c == chunk {
+			unused -= int64(c.pieces[end].s.Len())
+			end++
+		}
+		if end == len(c.pieces) {
+			return // the next piece may arrive in the same chunk
+		}
+		if progress.unused+unused <= MaxChunk+c.bytes/unusedDivisor {
+			progress.unused += unused
+			progress.done = end
+		}
+		for progress.done < end {
+			c.packNext(progress)
 		}
 	}
-	return c.lastChunkAt()
+}
+
+// packNext copies the next piece behind the piece that was packed last. It never splits or joins pieces, because each is known to
+// fit into one frame. The caller holds c.mu.
+func (c *Content) packNext(progress *GatherProgress) {
+	from := &c.pieces[progress.done].s
+	var last Slice
+	if progress.packed > 0 {
+		last = c.pieces[progress.packed-1].s
+	}
+	if last.c != nil && len(last.c.b)-int(last.end) >= from.Len() {
+		last.Retain(1)
+	} else {
+		last = GetChunk(from.c.holder, max(MaxChunk, from.Len())).Slice(0, 0)
+		last.c.markGathered()
+	}
+	start := int(last.end)
+	to := last.c.Slice(start, start+copy(last.c.b[start:], from.Bytes()))
+	from.Release()
+	*from = to
+	progress.done++
+	progress.packed = progress.done
+}
+
+// markGathered moves the chunk from its holder's share to the budget for gathered messages, where it counts until it is released.
+func (c *Chunk) markGathered() {
+	if c.holder != nil && !c.gathered {
+		c.gathered = true
+		c.holder.countGathered(int64(len(c.b)))
+	}
 }

@@ -57,7 +57,7 @@ const (
 	// maxQueue caps the queue limit, in bytes, whatever the neighbour has set. A router behind the neighbour may have less
 	// memory, and its limit is passed on only once messages flow. A longer queue would not raise the throughput.
 	maxQueue = 8 << 20
-	// minQueue is how many bytes each outlet may queue, however much the other outlets have queued.
+	// minQueue is how many bytes each outlet may queue until the neighbour's limit is used up.
 	minQueue = 64 << 10
 	// An address whose messages keep getting outcomes may exceed the address limit. It may have twice as many messages
 	// outstanding as have had an outcome within earningTime plus two round trips, up to earnedBytes (or less under a limit
@@ -115,6 +115,17 @@ func (a *allowance) set(l memoryLimits, by *transport.Conn) {
 	a.feeders.notify(by)
 }
 
+// outletQueueLimit returns how many bytes one outlet may have queued. Once the neighbour's limit is used up, an outlet may only
+// queue a single message. Otherwise the minimums of hundreds of outlets would add up to many times that limit.
+func (a *allowance) outletQueueLimit() int64 {
+	limit, queued := a.queue.Load(), a.queued.Load()
+	if limit != 0 && queued >= limit {
+		return 1
+	}
+	free := min(cmp.Or(limit, maxQueue), maxQueue) - queued
+	return max(free/queueShare, minQueue)
+}
+
 // allowance returns the allowance of the router that the outlet leads to. It returns nil if the peer is not a sluice
 // router, or if the outlet's next hop has no connection or is only for messages in transit.
 func (o *Outlet) allowance() *allowance {
@@ -140,8 +151,7 @@ func (o *Outlet) allowed() int32 {
 	if a == nil {
 		return math.MaxInt32
 	}
-	free := min(cmp.Or(a.queue.Load(), maxQueue), maxQueue) - a.queued.Load()
-	n := (max(free/queueShare, minQueue) - o.queued.Load() + runMessageBytes - 1) / runMessageBytes
+	n := (a.outletQueueLimit() - o.queued.Load() + runMessageBytes - 1) / runMessageBytes
 	limit := a.address.Load()
 	if limit == 0 {
 		o.outcomes = nil

@@ -39,3 +39,24 @@ func TestLimitsFadeInARing(t *testing.T) {
 		l = next
 	}
 }
+
+func TestOutletQueueLimit(t *testing.T) {
+	for _, c := range []struct {
+		name                string
+		limit, queued, want int64
+	}{
+		{"no limit", 0, 0, 2 << 20},
+		{"no limit, and a long queue", 0, 100 << 20, 64 << 10},
+		{"a large limit, and a long queue", 150 << 20, 100 << 20, 64 << 10},
+		{"a small limit", 4 << 20, 2 << 20, 512 << 10},
+		{"a limit that is nearly used up", 4 << 20, 4<<20 - 1, 64 << 10},
+		{"a limit that is used up", 4 << 20, 4 << 20, 1},
+	} {
+		var a allowance
+		a.set(memoryLimits{queue: c.limit}, nil)
+		a.queued.Store(c.queued)
+		if got := a.outletQueueLimit(); got != c.want {
+			t.Errorf("%s: %d bytes, want %d", c.name, got, c.want)
+		}
+	}
+}

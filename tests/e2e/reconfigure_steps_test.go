@@ -3,6 +3,7 @@ package e2e
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	peer "sluice/amqp/amqptest"
 	"sluice/router/control/config"
@@ -42,6 +43,7 @@ func TestReconfigure_StopsEachKindOfSender(t *testing.T) {
 			for step := range 14 {
 				if step == 9 {
 					in.Write(peer.Accept(0))
+					synctest.Wait() // otherwise the step's request could overtake the outcome
 				}
 				var n any = 0
 				for _, reply := range m.step("stop", "q") {

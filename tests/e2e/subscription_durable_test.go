@@ -61,6 +61,46 @@ func TestDurable_AbandonmentRejects(t *testing.T) {
 	})
 }
 
+// An edge router without an uplink cannot tell whether a subscription has workers, so it keeps the subscription until it can.
+func TestDurable_OutlastsAnOutageOfTheUplink(t *testing.T) {
+	keep := config.DefaultAddress().KeepSubscription
+	for _, workerStays := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			m := bubble.NewMesh(t, topicOptions, "A")
+			hub, site := m.Router("A"), m.AddEdge(topicOptions, "E")
+			line := site.Join(hub)
+			m.Settle()
+			in := subscribeDurably(hub, "t/a")
+			out := publishOn(site.Connect("out"), "t/a")
+			line.Cut()
+			if !workerStays {
+				in.Drop()
+			}
+			out.send(false, addressedTo("")...)
+			time.Sleep(3*keep - time.Second)
+			out.send(false, addressedTo("")...)
+			wantFrames(out.Peer, "disposition", 0)
+
+			site.Join(hub)
+			m.Settle()
+			if workerStays {
+				wantFrames(in, "transfer", 2)
+				in.Write(Accept(0), Accept(1))
+				wait(1)
+				out.Until("", "disposition first=0 ~state=accepted")
+				if lost := lostMessages(hub, site); lost != 0 {
+					t.Errorf("%d messages count as lost", lost)
+				}
+				return
+			}
+			time.Sleep(keep - time.Minute)
+			wantFrames(out.Peer, "disposition", 0)
+			time.Sleep(time.Minute)
+			out.Until("its time has run since the uplink returned", "disposition first=0 ~state=rejected[@29([sluice:subscription-abandoned")
+		})
+	}
+}
+
 // A JMS client looks the subscription up with an attach that has no source, and closes that link.
 func TestDurable_Unsubscribe(t *testing.T) {
 	onTopicPaths(t, topicOptions, func(p topicPath) {

@@ -27,6 +27,7 @@ func (a *Agent) report() {
 	}
 	s.In, s.Out, s.Tracked = a.engine.Counts()
 	a.status.Store(s)
+	a.shared.Table.Topics.SetOffline(!s.Usable)
 	if ledger := a.shared.Quota; ledger != nil {
 		ledger.SetWaiting(a.engine.waiting.count, a.noRoom)
 	}

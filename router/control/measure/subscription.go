@@ -42,7 +42,7 @@ type Subscription struct {
 	Absent    bool // it has no worker that this router can reach
 	Holds     bool // it is absent, and publishers at this router wait for it
 	AbsentFor time.Duration
-	EndsIn    time.Duration // 0 unless it is absent and not declared
+	EndsIn    time.Duration // 0 unless it is absent and its time is running
 }
 
 // SubscriptionSource returns the source that a client would write, if key is that

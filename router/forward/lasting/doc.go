@@ -6,7 +6,7 @@
 //	absent                        it is kept for keepSubscriptionSeconds, unless somebody ends it
 //
 // Publishers wait for an absent subscription only if it is durable or declared. Any other is called loose while it is absent: its
-// jobs are accepted on arrival, and it ends when it is full.
+// jobs are accepted on arrival, and it ends when it is full. The time of a durable one does not run while an edge router is offline.
 //
 // # What routers say
 //

@@ -266,7 +266,7 @@ type Loss struct {
 type Absence struct {
 	Key         string
 	Declared    bool
-	For, EndsIn time.Duration // EndsIn is 0 if it is declared
+	For, EndsIn time.Duration // EndsIn is 0 if it is declared, or the router is offline
 	Waiting     int
 	Holds       bool // publishers wait for these jobs, or for room
 }

@@ -59,8 +59,12 @@ func (s *Snapshot) absentSubscription(a Absence) measure.Problem {
 		s.suggestNamesake(&spec, &p)
 		return p
 	}
-	p.Ends = s.Now.Add(a.EndsIn)
-	p.Text += fmt.Sprintf("; it ends in %v, and waiting messages are then rejected", (a.EndsIn + time.Second - 1).Truncate(time.Second))
+	if a.EndsIn == 0 {
+		p.Text += "; it does not end while the uplink is down"
+	} else {
+		p.Ends = s.Now.Add(a.EndsIn)
+		p.Text += fmt.Sprintf("; it ends in %v, and waiting messages are then rejected", (a.EndsIn + time.Second - 1).Truncate(time.Second))
+	}
 	p.Advice += ". To end the subscription now, which drops its messages and lets the publishers continue"
 	p.Command = s.here("sluice manage unsubscribe " + s.subscriptionArgument(&spec, a.Key))
 	return p

@@ -19,10 +19,12 @@ func TestWordingAboutNamedSubscriptions(t *testing.T) {
 	declared := func(share string) Absence {
 		return Absence{Key: keyOfShare(share), Declared: true, For: time.Hour, Waiting: 1}
 	}
+	offline := durable("alone")
+	offline.EndsIn = 0
 	wantWording(t, "subscriptions.txt",
 		situation{"durable", Snapshot{Absences: []Absence{durable("alone"), durable("pair"), durable("twin"), durable("-x")}}},
 		situation{"declared", Snapshot{Absences: []Absence{declared("pair"), declared("twin")}}},
-		situation{"no uplink", Snapshot{Mode: config.EdgeMode, NoUplink: true, Absences: []Absence{durable("alone")}}},
+		situation{"no uplink", Snapshot{Mode: config.EdgeMode, NoUplink: true, Absences: []Absence{offline}}},
 		situation{"losses", Snapshot{Losses: []Loss{
 			{Key: keyOfShare("abandoned"), Named: true, Ended: true},
 			{Key: keyOfShare("back"), Named: true},

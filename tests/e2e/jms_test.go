@@ -99,6 +99,9 @@ func TestJMS_WhatTheRouterCannotDoIsRefused(t *testing.T) {
 		}
 		return b
 	}
+	bySubject := orPanic(encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("f"), Value: encoding.Described{
+		Descriptor: amqp.Symbol("amqp:properties-filter"), Value: encoding.Map{{Key: amqp.Symbol("subject"), Value: "red"}},
+	}}}))
 	durable := &messaging.Source{Address: "all", Durable: 2, ExpiryPolicy: "never", DistributionMode: "copy", Capabilities: []amqp.Symbol{"topic"}}
 	for name, c := range map[string]struct {
 		source *messaging.Source
@@ -108,6 +111,9 @@ func TestJMS_WhatTheRouterCannotDoIsRefused(t *testing.T) {
 		"end of a subscription": {nil, `amqp:not-found`},
 		"selector":              {&messaging.Source{Address: "one", Filter: selector(uint64(0x468C00000004))}, `does not support the selector "colour = 'red'"`},
 		"selector by name":      {&messaging.Source{Address: "one", Filter: selector(amqp.Symbol("apache.org:selector-filter:string"))}, `does not support the selector "colour = 'red'"`},
+		"SQL filter":            {&messaging.Source{Address: "one", Filter: selector(amqp.Symbol("amqp:sql-filter"))}, `does not support the SQL filter "colour = 'red'"`},
+		"properties filter":     {&messaging.Source{Address: "one", Filter: bySubject}, `does not support the properties filter on a balanced address`},
+		"no-local at a queue":   {&messaging.Source{Address: "one", Filter: selector(uint64(0x468C00000003))}, ""},
 		"queue browser":         {&messaging.Source{Address: "one", DistributionMode: "copy"}, `does not support queue browsers`},
 		"copies for all":        {&messaging.Source{Address: "all", DistributionMode: "copy"}, ""},
 		"other filter":          {&messaging.Source{Address: "all", Filter: selector(uint64(0x468C00000003))}, ""},

@@ -3,6 +3,7 @@ package filter
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -51,7 +52,7 @@ type Request struct {
 	Echo    []byte   // the entries that were understood, as an encoded map; nil if none
 
 	// For addresses that apply no filters. These are set even if Compile fails.
-	Selector  string // the first selector that is not blank
+	Selection string // describes the first filter that selects messages or is invalid
 	EchoBlank []byte // like Echo, with only the blank selectors
 }
 
@@ -85,14 +86,14 @@ func Compile(filterSet []byte) (Request, *Error) {
 			continue
 		}
 		c.add(f, raw)
-		if f == formSelector {
-			switch text, ok := expressionText(raw); {
-			case !ok:
-				r.Selector = cmp.Or(r.Selector, "(not a string)")
-			case blank(text):
-				echoBlank = append(echoBlank, key, entry)
-			default:
-				r.Selector = cmp.Or(r.Selector, text)
+		text, isText := expressionText(raw)
+		if f == formSelector && isText && blank(text) {
+			echoBlank = append(echoBlank, key, entry)
+		}
+		if r.Selection == "" && (c.err != nil || len(c.clauses) > 0) {
+			r.Selection = "the " + f.String()
+			if isText {
+				r.Selection += fmt.Sprintf(" %.200q", text)
 			}
 		}
 	}

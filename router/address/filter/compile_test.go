@@ -40,13 +40,13 @@ func mustCompile(t *testing.T, entries ...any) Request {
 func TestEcho(t *testing.T) {
 	known := []any{formSelector, " ", formNoLocal, "NoLocalFilter{}", formSelector, "a = 1"}
 	r := mustCompile(t, append(known, amqp.Symbol("rabbitmq:stream-offset-spec"), "first")...)
-	if !bytes.Equal(r.Echo, filterSet(t, known...)) || !bytes.Equal(r.EchoBlank, filterSet(t, known[:2]...)) || !r.NoLocal || r.Selector != "a = 1" {
+	if !bytes.Equal(r.Echo, filterSet(t, known...)) || !bytes.Equal(r.EchoBlank, filterSet(t, known[:2]...)) || !r.NoLocal || r.Selection != `the selector "a = 1"` {
 		t.Errorf("%+v", r)
 	}
-	if r := mustCompile(t, formSelector, nil, formSQL, "", formProperties, pairs()); r.Filter != nil || r.Selector != "" {
+	if r := mustCompile(t, formSelector, nil, formSQL, "", formProperties, pairs()); r.Filter != nil || r.Selection != "" {
 		t.Errorf("empty filters: %+v", r)
 	}
-	if r, err := Compile(filterSet(t, formSQL, "(", formSelector, "a =")); err == nil || r.Selector != "a =" || r.Echo != nil {
+	if r, err := Compile(filterSet(t, formSQL, "(", formSelector, "a =")); err == nil || r.Selection != `the SQL filter "("` || r.Echo != nil {
 		t.Errorf("malformed filters: %+v, %v", r, err)
 	}
 }

@@ -29,8 +29,8 @@ func (c *Client) filters(r *Request, a *forward.Address) (filter.Request, *amqp.
 	want, err := c.compile(r)
 	switch {
 	case !r.filtered(a):
-		if want.Selector != "" && !c.router.IgnoreSelectors {
-			return filter.Request{}, c.selectorRefusal(want.Selector, a)
+		if want.Selection != "" && !c.router.IgnoreSelectors {
+			return filter.Request{}, c.filterRefusal(want.Selection, a)
 		}
 		return filter.Request{Echo: want.EchoBlank}, nil
 	case err != nil:
@@ -69,7 +69,7 @@ func (r *Request) hint(m *filter.Mistake) *links.Hint {
 	return new(h)
 }
 
-func (c *Client) selectorRefusal(selector string, a *forward.Address) *amqp.Error {
+func (c *Client) filterRefusal(selection string, a *forward.Address) *amqp.Error {
 	const otherwise = ", use a linkRoute to a broker, or set ignoreSelectors: yes in the router section to receive every message"
 	remedy := "give the address distribution: multicast or topic" + otherwise
 	name, _ := address.ParseKey(a.Key)
@@ -79,5 +79,5 @@ func (c *Client) selectorRefusal(selector string, a *forward.Address) *amqp.Erro
 	case t.WorkQueue || t.Ingress != t.Egress: // a topic would discard the messages that have to wait
 		remedy = "send each kind of message to a queue of its own" + otherwise
 	}
-	return amqp.Errorf(amqp.CondNotImplemented, "the router does not support the selector %.200q on a %s address; %s", selector, a.Distribution, remedy)
+	return amqp.Errorf(amqp.CondNotImplemented, "the router does not support %s on a %s address; %s", selection, a.Distribution, remedy)
 }

@@ -74,6 +74,23 @@ func TestLineIsReadBeforeMoreInput(t *testing.T) {
 	})
 }
 
+func TestBareCREndsLinesOnlyWithoutLF(t *testing.T) {
+	for text, want := range map[string][]string{
+		"one\r\rtwo\r":      {"one", "", "two"},
+		"one\r\u0d0a\rtwo":  {"one", "\u0d0a", "two"},
+		"1%\r2%\n3%\r4%":    {"1%\r2%", "3%\r4%"},
+		"one\r\ntwo\rthree": {"one", "two\rthree"},
+	} {
+		for _, data := range slices.Concat(encodings(text), encodings("\ufeff"+text)) {
+			for _, in := range []io.Reader{bytes.NewReader(data), iotest.OneByteReader(bytes.NewReader(data))} {
+				if got, err := scan(in, new(lineSplitter).split); err != nil || !slices.Equal(got, want) {
+					t.Errorf("%q: got %q, %v; want %q", data, got, err, want)
+				}
+			}
+		}
+	}
+}
+
 func TestUnusualLines(t *testing.T) {
 	for _, c := range []struct{ input, want, end string }{
 		{"\ufeff", "", "EOF"},

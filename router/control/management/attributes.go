@@ -68,13 +68,24 @@ func nearest(name string, e *schema.Entity) string {
 	return ""
 }
 
+// wholeNumber returns the value of an integer, or of a floating-point number that is exactly one. Programs that have only one
+// kind of number write 1048576.0.
+func wholeNumber(v any) (int64, bool) {
+	switch v.(type) {
+	case float32, float64:
+		f := reflect.ValueOf(v).Float()
+		return int64(f), f == math.Trunc(f) && math.Abs(f) <= 1<<53
+	}
+	return encoding.Integer(v)
+}
+
 // coerce turns a value into what the attribute's type demands, as configuration
 // files do.
 func coerce(a *schema.Attribute, v any) (any, error) {
 	if v == nil {
 		return nil, nil
 	}
-	n, isNumber := encoding.Integer(v)
+	n, isNumber := wholeNumber(v)
 	s, isText := text(v)
 	b, isBool := v.(bool)
 	switch a.Type {
@@ -105,6 +116,13 @@ func coerce(a *schema.Attribute, v any) (any, error) {
 			if n, err := strconv.ParseInt(strings.TrimSpace(s), 10, 64); err == nil {
 				return n, nil
 			}
+		}
+		if f, ok := v.(float64); ok {
+			written := brief(strconv.FormatFloat(f, 'f', -1, 64))
+			if f == math.Trunc(f) {
+				return nil, badRequest("The attribute '%s' is %s, which is too large for an exact floating-point number; give it as an integer", a.Name, written)
+			}
+			return nil, badRequest("The attribute '%s' must be an integer, but is %s", a.Name, written)
 		}
 		return nil, badRequest("invalid literal for int() with base 10: '%s'. The attribute '%s' must be an integer", brief(fmt.Sprint(v)), a.Name)
 	case schema.Enum:

@@ -2,6 +2,8 @@ package config
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -37,6 +39,23 @@ func TestBackslashEscapesAreWarnedOf(t *testing.T) {
 		warnings := fmt.Sprint(got.Warnings)
 		if got.Addresses[0].Name != c.want || strings.Count(warnings, "begins an escape") != c.warnings || strings.Contains(warnings, "CORP") {
 			t.Errorf("%s in %s is %q, with the warnings %s", c.value, c.file, got.Addresses[0].Name, warnings)
+		}
+	}
+}
+
+// The key text of "sluice mesh show" has line ends before letters. A backslash in a section is still warned of.
+func TestShownTextHasNoMisusedBackslash(t *testing.T) {
+	const shown = `{"version": 1, "text": "address {\n}\naddress {\n}\n", "configuration": [{"address": {"prefix": "a", "name": %s}}]}`
+	for _, file := range []string{"shown.json", "shown.yaml"} {
+		for name, want := range map[string]int{`"tom"`: 0, `"CORP\tom"`: 1} {
+			path := filepath.Join(t.TempDir(), file)
+			if err := os.WriteFile(path, fmt.Appendf(nil, shown, name), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			m, _, problems := LoadMesh(path, nil)
+			if m == nil || strings.Count(fmt.Sprint(problems), "begins an escape") != want {
+				t.Errorf("%s with the name %s: %v", file, name, problems)
+			}
 		}
 	}
 }

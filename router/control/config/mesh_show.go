@@ -30,6 +30,8 @@ func shownSections(keys []attr, r *reporter) (sections []section, rest []attr) {
 		case "configuration":
 			sections = append(sections, sectionsOf(a.value, r)...)
 		case "text":
+			// The command has written its line ends as \n, which is not a misused backslash.
+			r.warnings = slices.DeleteFunc(r.warnings, func(p Problem) bool { return p.Pos == a.value.pos })
 			r.warn(a.pos, "text has no effect, because the sections under configuration apply; remove it")
 		case "version", "previous", "applied":
 		default:

@@ -36,6 +36,7 @@ type builder struct {
 	joins     []join      // roles that join routers
 	boundAt   []*entity   // of config.Bindings
 	unphased  []int       // autoLinks whose phase is the default
+	addresses []*entity   // of config.Addresses
 	vhosts    []*entity   // of config.Vhosts
 	groupsOf  []*entity   // groups of vhosts
 

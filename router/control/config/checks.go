@@ -23,6 +23,7 @@ func (b *builder) checkTogether() {
 	b.checkAutoLinks()
 	b.checkBindings()
 	b.checkDeadLetters()
+	b.checkNestedSections()
 	b.checkDeclaredTopics()
 	if len(b.config.Listeners) == 0 && len(b.config.Connectors) == 0 && len(b.mistakes) == 0 {
 		b.warn(b.config.Router.Pos, "there is neither a listener nor a connector, so nobody can connect")

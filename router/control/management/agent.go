@@ -206,7 +206,7 @@ func (a *Agent) answer(q *request) []byte {
 	}
 	r := a.consult(q)
 	switch {
-	case r.status < statusBadRequest && changes(q.operation):
+	case r.status < statusBadRequest && changes(q.operation) && !r.unchanged:
 		a.changed(q)
 	case r.status >= statusBadRequest:
 		a.by(a.failure().Int32("status", r.status), q).Msgf("Error performing %s: %s", brief(q.operation), r.text)
@@ -242,6 +242,10 @@ func (a *Agent) by(e *zerolog.Event, q *request) *zerolog.Event {
 // named the user (origin.go).
 func (a *Agent) changed(q *request) {
 	e := a.log.Info().Str("operation", q.operation).Str("type", brief(cmp.Or(q.typ, q.entityType))).Str("name", brief(cmp.Or(q.name, q.identity)))
+	if q.operation == "REATTACH" {
+		step, _ := text(q.property("step"))
+		e = e.Str("step", step)
+	}
 	if q.origin != nil {
 		a.by(e, q).Msg(changeLine)
 		return

@@ -160,7 +160,7 @@ func (f *fake) Trace(*trace.Query, *trace.Arrival, *trace.Step, int) {}
 func (f *fake) ReloadFiles(bool) *ReloadResult                       { return nil }
 func (f *fake) SectionDigests() map[string]string                    { return nil }
 func (f *fake) PendingAddresses([]string) (_, _ []string, err error) { return nil, nil, nil }
-func (f *fake) StopAddresses([]string) ([]int64, error)              { return nil, nil }
+func (f *fake) StopAddresses([]string) ([]int64, bool, error)        { return nil, false, nil }
 func (f *fake) CountJobs([]string) int64                             { return 0 }
 func (f *fake) SwitchAddresses([]string) error                       { return nil }
 func (f *fake) ResumeAddresses([]string) error                       { return nil }

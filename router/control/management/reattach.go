@@ -13,8 +13,10 @@ func (d *Desk) reattach(q *request) (*reply, error) {
 		return nil, err
 	}
 	result := encoding.Map{}
+	changed := true
 	switch step, _ := text(q.property("step")); step {
 	case "list":
+		changed = false
 		var pending, exchanges []string
 		pending, exchanges, err = d.router.PendingAddresses(names)
 		result = encoding.Map{{Key: "pending", Value: texts(pending)}, {Key: "exchanges", Value: texts(exchanges)}}
@@ -23,7 +25,7 @@ func (d *Desk) reattach(q *request) (*reply, error) {
 		}
 	case "stop":
 		var left []int64
-		left, err = d.router.StopAddresses(names)
+		left, changed, err = d.router.StopAddresses(names)
 		for i, n := range left {
 			if n > 0 {
 				result = append(result, encoding.MapEntry{Key: names[i], Value: n})
@@ -39,7 +41,12 @@ func (d *Desk) reattach(q *request) (*reply, error) {
 	if err != nil {
 		return nil, &Status{statusInternalError, err.Error()}
 	}
-	return value(statusOK, result)
+	r, err := value(statusOK, result)
+	if err != nil {
+		return nil, err
+	}
+	r.unchanged = !changed
+	return r, nil
 }
 
 // addressList reads a body that is a list of addresses, and removes duplicates.

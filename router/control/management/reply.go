@@ -13,6 +13,8 @@ type reply struct {
 
 	warnings   string       // about what was made; an application property of its own
 	properties encoding.Map // more of them
+
+	unchanged bool // the operation can make changes, but this request has made none
 }
 
 // value is a reply with a value of one of the types of encoding.AppendAny.

@@ -111,7 +111,8 @@ type Reloader interface {
 	// PendingAddresses returns the addresses among names that have a pending change, and the exchanges that feed them. Empty
 	// names mean all addresses.
 	PendingAddresses(names []string) (pending, exchanges []string, err error)
-	StopAddresses(names []string) (left []int64, err error)
+	// StopAddresses pauses addresses. The result began is false if all of them were paused already.
+	StopAddresses(names []string) (left []int64, began bool, err error)
 	// CountJobs returns how many jobs SwitchAddresses would drop that no sender will resend.
 	CountJobs(names []string) int64
 	SwitchAddresses(names []string) error

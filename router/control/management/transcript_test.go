@@ -176,8 +176,8 @@ func (r *reporting) step(name string, addresses []string) error {
 func (r *reporting) PendingAddresses(names []string) (pending, exchanges []string, err error) {
 	return []string{"a"}, []string{"x"}, r.step("list", names)
 }
-func (r *reporting) StopAddresses(names []string) ([]int64, error) {
-	return []int64{0, 3}, r.step("stop", names)
+func (r *reporting) StopAddresses(names []string) ([]int64, bool, error) {
+	return []int64{0, 3}, true, r.step("stop", names)
 }
 func (r *reporting) CountJobs([]string) int64             { return 7 }
 func (r *reporting) SwitchAddresses(names []string) error { return r.step("switch", names) }

@@ -263,8 +263,9 @@ func (m *Manager) Pending() (names []string, err error) {
 	return names, err
 }
 
-// Stop pauses addresses, and returns for each how many messages and senders have yet to finish.
-func (m *Manager) Stop(names []string) (left []int64, err error) {
+// Stop pauses addresses, and returns for each how many messages and senders have yet to finish. The result began is
+// false if all of them were paused already, as when a command polls.
+func (m *Manager) Stop(names []string) (left []int64, began bool, err error) {
 	err = m.do(func() error {
 		pending := m.pending()
 		now := time.Now()
@@ -276,12 +277,13 @@ func (m *Manager) Stop(names []string) (left []int64, err error) {
 			if m.paused[name] == nil {
 				m.paused[name] = &pause{attachesSince: now, senders: make(map[*links.Receiver]*sender)}
 				m.table.Changes().Pause(name)
+				began = true
 			}
 			left = append(left, m.paused[name].advance(m.addresses(name, pending[name]), now))
 		}
 		return nil
 	})
-	return left, err
+	return left, began, err
 }
 
 // Switch replaces paused addresses, and detaches their links. It also replaces those that agree with this

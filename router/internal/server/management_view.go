@@ -20,9 +20,11 @@ func (v ManagementView) Confined() bool { return v.s.Uplinks != nil && !v.s.Upli
 
 // The steps of the management operation REATTACH.
 
-func (v ManagementView) StopAddresses(names []string) ([]int64, error) { return v.reattach.Stop(names) }
-func (v ManagementView) SwitchAddresses(names []string) error          { return v.reattach.Switch(names) }
-func (v ManagementView) ResumeAddresses(names []string) error          { return v.reattach.Resume(names) }
+func (v ManagementView) StopAddresses(names []string) ([]int64, bool, error) {
+	return v.reattach.Stop(names)
+}
+func (v ManagementView) SwitchAddresses(names []string) error { return v.reattach.Switch(names) }
+func (v ManagementView) ResumeAddresses(names []string) error { return v.reattach.Resume(names) }
 
 // CountJobs counts the unfinished jobs of the addresses that have no waiting sender, whether they are queued or at a worker.
 func (v ManagementView) CountJobs(names []string) (n int64) {

@@ -155,3 +155,9 @@ func TestCopiesCADirectory(t *testing.T) {
 		}
 	}
 }
+
+func TestNullTargetIsADifference(t *testing.T) {
+	if notice := strings.Join(planOf(t, "old.yaml", "router: {}").Notice, "\n"); !strings.Contains(notice, "A sending link with a null target is refused.") {
+		t.Errorf("the differences are\n%s", notice)
+	}
+}

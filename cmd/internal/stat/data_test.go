@@ -115,7 +115,7 @@ func sluice() *agenttest.Agent {
 		"maxConnections": int32(65535), "maxMessageSize": int32(0), "connectionsProcessed": uint64(120), "connectionsDenied": uint64(3), "connectionsCurrent": uint64(12), "linksDenied": uint64(4), "maxMessageSizeDenied": uint64(0)})
 	a.Tables["vhost"] = rows(map[string]any{"name": "vhost/photos", "identity": "vhost/photos", "hostname": "photos", "aliases": "pictures", "maxConnections": int32(50), "maxConnectionsPerUser": int32(5),
 		"maxConnectionsPerHost": int32(65535), "maxMessageSize": nil, "allowUnknownUser": true, "groups": map[string]any{
-			"users":    map[string]any{"users": "u1, u2", "remoteHosts": "*", "sources": "public, tmp-${user}", "targetPattern": "public.#", "allowDynamicSource": true, "maxSenders": int32(22)},
+			"users":    map[string]any{"users": "u1, u2", "remoteHosts": "*", "sources": "public, tmp-${user}", "targetPattern": "public.#", "allowDynamicSource": true, "maxSenders": int32(22), "requireUserId": true},
 			"$default": map[any]any{"remoteHosts": "::1"},
 		}})
 	a.Tables["vhostStats"] = rows(map[string]any{"name": "vhostStats/photos", "identity": "vhostStats/photos", "hostname": "photos", "connectionsApproved": uint64(117), "connectionsDenied": uint64(3),

@@ -79,6 +79,7 @@ var vhostGroups = &View{
 		of(text, "user-id-proxy", "allowUserIdProxy").rank(2),
 		of(text, "tap", "allowTap").rank(2),
 		of(count, "max-rate", "maxMessagesPerSecond").unlessZero().rank(1),
+		of(text, "needs-user-id", "requireUserId").rank(2),
 	},
 }
 

@@ -262,7 +262,7 @@ func hint(e *goamqp.Error) string {
 		return "; perhaps the router's configuration has \"distribution: unavailable\" for this address"
 	case strings.Contains(e.Description, "disallowed by local policy"):
 		return byRules
-	case e.Description == "user_id proxy violation": // the router keeps Qpid Dispatch's text
+	case strings.HasPrefix(e.Description, "user_id proxy violation"): // the router's text begins with Qpid Dispatch's
 		return "; to send a message whose user-id names another user, your group needs allowUserIdProxy: yes"
 	case e.Condition == "qd:no-route-to-dest" && !strings.Contains(e.Description, "router"):
 		return `; "sluice stat linkroutes" shows whether the broker is connected`

@@ -94,6 +94,8 @@ func TestHintsForRefusals(t *testing.T) {
 		{"amqp:not-allowed", "Node not found", ""},
 		{"qd:no-route-to-dest", "No route to the destination node", `; "sluice stat linkroutes" shows whether the broker is connected`},
 		{"qd:no-route-to-dest", "No route to the router", ""},
+		{"amqp:unauthorized-access", `user_id proxy violation: user "ann" may not send a message with the user-id "bob"`,
+			"; to send a message whose user-id names another user, your group needs allowUserIdProxy: yes"},
 		{"amqp:unauthorized-access", "user_id proxy violation",
 			"; to send a message whose user-id names another user, your group needs allowUserIdProxy: yes"},
 	} {

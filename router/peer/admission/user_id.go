@@ -30,15 +30,18 @@ func (c *Connection) RequiresUserID() bool { return c.Rights != nil && c.Rights.
 func (c *Connection) judgeUserID(to string, id []byte, unreadable error, routed bool) (refusal *amqp.Error, why string) {
 	switch {
 	case unreadable != nil:
-		if refusal = c.checkUserID(nil, routed); refusal == nil {
-			refusal = c.checkMissingUserID(to)
-		}
 		why = "its user-id cannot be checked: " + amqp.Text(unreadable)
+		refusal = c.checkUserID(nil, routed)
+		if refusal == nil {
+			return c.checkMissingUserID(to), why
+		}
+		refusal = amqp.Errorf(refusal.Condition, "%s: user %.128q may not send a message whose user-id cannot be checked", refusal.Description, c.User)
 	case len(id) == 0:
 		refusal, why = c.checkMissingUserID(to), "it has no user-id, which requireUserId demands"
 	default:
 		if refusal = c.checkUserID(id, routed); refusal != nil {
 			why = fmt.Sprintf("its user-id %.128q names another user", id)
+			refusal = amqp.Errorf(refusal.Condition, "%s: user %.128q may not send a message with the user-id %.128q", refusal.Description, c.User, id)
 		}
 	}
 	return refusal, why

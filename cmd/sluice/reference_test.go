@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -49,21 +51,43 @@ func commandReference(app *cli.App) string {
 			}
 		}
 	}
+	describedAt := map[string]string{} // the first command that has an option, by its row
 	for _, c := range all {
 		fmt.Fprintf(&b, "\n## %s\n\n`%s`: %s\n", c.Name, strings.TrimSpace("sluice "+c.Name+" "+c.ArgsUsage), c.Usage)
 		if c.Description != "" {
 			fmt.Fprintf(&b, "\n```text\n%s\n```\n", strings.TrimSpace(c.Description))
 		}
-		head := "\n"
-		for _, row := range optionRows(c) {
-			if used[row] < common {
-				b.WriteString(head + row)
-				head = ""
-			}
-		}
+		rows := slices.DeleteFunc(optionRows(c), func(row string) bool { return used[row] >= common })
+		writeOptions(&b, c.Name, rows, describedAt)
 	}
 	return b.String()
 }
+
+// writeOptions lists the options of a command. It only names those that an earlier command has described, and adds the others to
+// describedAt.
+func writeOptions(b *strings.Builder, command string, rows []string, describedAt map[string]string) {
+	var earlier []string
+	shared := map[string][]string{} // the names of options, by the command that describes them
+	head := "\n"
+	for _, row := range rows {
+		first, described := describedAt[row]
+		if !described {
+			describedAt[row] = command
+			b.WriteString(head + row)
+			head = ""
+			continue
+		}
+		if shared[first] == nil {
+			earlier = append(earlier, first)
+		}
+		shared[first] = append(shared[first], "`"+optionName.FindString(row)+"`")
+	}
+	for _, first := range earlier {
+		fmt.Fprintf(b, "\nAs for [%s](#%s): %s.\n", first, strings.ReplaceAll(first, " ", "-"), strings.Join(shared[first], ", "))
+	}
+}
+
+var optionName = regexp.MustCompile(`--[\w-]+`)
 
 // optionRows are the items of a list with the options of a command.
 func optionRows(c *cli.Command) (rows []string) {

@@ -1,7 +1,6 @@
 package management
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -33,12 +32,19 @@ func reference(d *Desk) string {
 		}
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\nOperations: %s.\n", k.name(), k.schema.Doc, strings.Join(can, ", "))
 		head := "\n| attribute | meaning |\n| --- | --- |\n"
+		var undocumented []string
 		for _, name := range k.columns {
 			if a := k.schema.Attribute(name); a != nil && !a.Settable() && name != "identity" && name != "type" {
-				doc := cmp.Or(a.Doc, "Listed for compatibility with Qpid Dispatch.")
-				fmt.Fprintf(&b, "%s| `%s` | %s |\n", head, name, strings.ReplaceAll(doc, "|", `\|`))
+				if a.Doc == "" {
+					undocumented = append(undocumented, "`"+name+"`")
+					continue
+				}
+				fmt.Fprintf(&b, "%s| `%s` | %s |\n", head, name, strings.ReplaceAll(a.Doc, "|", `\|`))
 				head = ""
 			}
+		}
+		if undocumented != nil {
+			fmt.Fprintf(&b, "\nListed for compatibility with Qpid Dispatch: %s.\n", strings.Join(undocumented, ", "))
 		}
 	}
 	return b.String()

@@ -11,10 +11,10 @@ import (
 	"testing"
 )
 
-// Each link from the architecture guide to a Go file names a function, method or type that this file declares. The name
+// Each link from the tour of the code to a Go file names a function, method or type that this file declares. The name
 // may begin with its package, as in [`relay.Receiver.Transfer`](../../router/broker/relay/receiver.go).
 func TestGuideLinksNameDeclarations(t *testing.T) {
-	const page = "deploy/guide/architecture.md"
+	const page = "router/forward/README.md"
 	text, err := os.ReadFile("../../" + page)
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	peer "sluice/amqp/amqptest"
+	"sluice/amqp/frames"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
@@ -104,6 +105,56 @@ func TestLive_UplinkRefusals(t *testing.T) {
 			refused-topic clients of "t/in" at edge router E get no messages from other routers, because the interior router refuses the link
 			refused-topic clients of "t/out" at edge router E reach no receivers at other routers, because the interior router refuses the link`)
 	})
+}
+
+// The sender has a receiver at its edge router, so it does not wait, and nothing else shows that the other sites miss its messages.
+func TestLive_UplinkRefusesAMulticastAddress(t *testing.T) {
+	withLiveReport(t, func(t *testing.T, p *liveReport) {
+		o := bubble.Options{Addresses: []config.Address{{Prefix: "all", Distribution: config.Multicast}}}
+		strict := o
+		strict.Vhosts = everybody(func(g *config.Group) { g.Sources, g.Targets = []string{"_edge/E", "all/out"}, []string{"open"} })
+		m := bubble.NewMesh(t, strict, "A")
+		e := m.AddEdge(o, "E")
+		e.Join(m.Router("A"))
+		m.Soon()
+		e.Receiver("deaf", "all/in", 10)
+		e.Receiver("local", "all/out", 10)
+		e.Connect("served").Attach(peer.Sending("out", 0, "all/out"))
+		e.Connect("waiting").Attach(peer.Sending("out", 0, "all/none"))
+		wait(21)
+		for _, problem := range e.Inside().Problems() {
+			text, _, _ := strings.Cut(problem.Text, ": ")
+			p.note(problem.Kind, text)
+		}
+		p.want(`
+			no-receivers 1 sender waits at router E, because the interior router refuses its link to "all/none"
+			refused-topic clients of "all/in" at edge router E get no messages from other routers, because the interior router refuses the link
+			refused-topic clients of "all/out" at edge router E reach no receivers at other routers, because the interior router refuses the link`)
+	})
+}
+
+// A login that finds a free place, such as that of "sluice stat", says nothing about the client that was turned away.
+func TestLive_ConnectionLimitOutlastsALogin(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		vhosts := everybody(func(*config.Group) {})
+		vhosts[0].MaxConnections = 1
+		r := bubble.New(t, bubble.Options{Vhosts: vhosts})
+		first, refused := r.Connect("first"), r.Dial()
+		refused.Write(peer.Header(frames.ProtoAMQP), peer.Open("refused"))
+		refused.WantHeader("", frames.ProtoAMQP)
+		refused.Until("the vhost is full", "close")
+		refused.Drop()
+		first.Drop()
+		r.Connect("stat")
+		wait(21)
+		if got := r.Inside().Problems(); len(got) != 1 || !strings.Contains(got[0].Text, "the limit maxConnections of vhost") {
+			t.Errorf("got %+v, want one problem that names the limit", got)
+		}
+		wait(120)
+		if got := r.Inside().Problems(); len(got) > 0 {
+			t.Errorf("two minutes after the last refusal: %+v", got)
+		}
+	})(t)
 }
 
 func TestLive_RedeliveryQuota(t *testing.T) {

@@ -93,7 +93,8 @@ func idleReceivers(s *Snapshot) (list []finding) {
 func refusedLogins(s *Snapshot) (list []finding) {
 	groups := groupBy(s.Refusals, func(r *refusals.Row) (string, bool) {
 		user, host := userAndHost(&r.Refusal)
-		return user + "@" + host, r.AtLogin && r.Unresolved > 0
+		ended := refusals.AtLimit(&r.Refusal) && !s.stillRefused(r)
+		return user + "@" + host, r.AtLogin && r.Unresolved > 0 && !ended
 	})
 	for _, group := range groups {
 		r := sumRefusals(group)
@@ -102,7 +103,7 @@ func refusedLogins(s *Snapshot) (list []finding) {
 		}
 		user, host := userAndHost(&r)
 		advice := "Correct the client's credentials or rights, or block its host"
-		if strings.Contains(r.Reason, "the limit maxConnections") { // or maxConnectionsPerUser, or maxConnectionsPerHost
+		if refusals.AtLimit(&r) {
 			advice = "Close connections that are not needed, or raise the limit"
 		}
 		list = append(list, found(measure.Problem{

@@ -31,8 +31,8 @@ const (
 	// maxMistyped is the number of wrong passwords that a successful login resolves. A client that needed more attempts may
 	// have guessed the password.
 	maxMistyped = 5
-	// maxResolved is how many times successful logins can resolve one row. At a connection limit, some clients are admitted
-	// while others keep being refused.
+	// maxResolved is how many times successful logins can resolve one row. Some clients of a user may be admitted while
+	// others keep being refused.
 	maxResolved = 3
 )
 
@@ -95,8 +95,13 @@ func (rec *Record) Admitted(user, host string) {
 	}
 }
 
+// AtLimit reports whether a login was refused because of a vhost's maxConnections, maxConnectionsPerUser or maxConnectionsPerHost.
+func AtLimit(r *measure.Refusal) bool { return strings.Contains(r.Reason, "the limit maxConnections") }
+
 func (r *Row) resolvedBy(user string) bool {
 	switch {
+	case AtLimit(&r.Refusal): // a free place says nothing about the client that was turned away
+		return false
 	case r.Rule == Mechanisms:
 		return true
 	case r.Rule == Authentication && r.Unresolved > maxMistyped, r.resolved >= maxResolved:

@@ -68,8 +68,18 @@ func (a *Address) countIngress(r *links.Receiver, batch []*links.Delivery, copie
 // batch counts only if that edge router has no link to the address.
 func (a *Address) countViaEdge(r *links.Receiver, batch []*links.Delivery, mayBeStream bool) {
 	if !mayBeStream || !a.hasLinkFrom(r.Peer().Side) {
-		a.Stats.parties().viaEdge.Add(uint64(links.Messages(batch)))
+		a.Stats.parties().viaEdge.Add(countOriginals(batch))
 	}
+}
+
+// countOriginals returns how many messages of a batch do not count as traffic elsewhere, as the copies of an exchange do.
+func countOriginals(batch []*links.Delivery) (n uint64) {
+	for _, d := range batch {
+		if !d.CountedBefore() {
+			n += uint64(d.Left())
+		}
+	}
+	return n
 }
 
 // hasLinkFrom reports whether the address has an incoming link from the given edge router's connection.

@@ -87,6 +87,35 @@ func TestTraffic_CountsOnce(t *testing.T) {
 	}
 }
 
+// An exchange's copies are not messages that clients have sent, whichever way they take to the interior router.
+func TestTraffic_CopiesOfAnExchangeAtAnEdge(t *testing.T) {
+	for _, distribution := range []config.Distribution{config.Balanced, config.Multicast} {
+		for _, places := range []string{"B", "F", "EB"} {
+			for senders, target := range []string{"", "x"} {
+				t.Run(fmt.Sprintf("%s/%s/target=%s", distribution, places, target), bubbles(func(t *testing.T) {
+					o := bubble.Options{Addresses: []config.Address{{Prefix: "q", Distribution: distribution}}}
+					o.Configure = func(c *config.Config) {
+						if c.Router.ID == "E" {
+							c.Exchanges = []config.Exchange{{Name: "x", Address: "x"}}
+							c.Bindings = []config.Binding{{Exchange: "x", Key: "#", NextHop: "q"}}
+						}
+					}
+					n := edgeNetwork(t, o)
+					for _, id := range places {
+						n.at(string(id)).Receiver("in", "q", 10)
+					}
+					copies := 1
+					if distribution == config.Multicast {
+						copies = len(places)
+					}
+					sendTwo(t, n, "E", target, "x")
+					wantTraffic(n, fmt.Sprintf("senders=%d receivers=%d sent=2 delivered=%d brokers=0/0", senders, len(places), 2*copies))
+				}))
+			}
+		}
+	}
+}
+
 func TestTraffic_FallbackIsNoProblem(t *testing.T) {
 	bubbles(func(t *testing.T) {
 		r := bubble.NewMesh(t, bubble.Options{Addresses: []config.Address{{Prefix: "q", Fallback: true}}}, "A").Router("A")

@@ -151,6 +151,21 @@ func TestExchangeHoldsABrokersMessagesForItsReceiver(t *testing.T) {
 	}, jobs, topic, event, tasks)
 }
 
+// An edge router's exchange tries one waiting message each second, to find out whether its target has a receiver by now.
+func TestWaitingMessagesOfABrokerDoNotFail(t *testing.T) {
+	overExchangeFeeds(t, func(f *waitingFeed) {
+		f.b.store(f.run, 50, "red")
+		for range 12 {
+			f.sleep(5 * time.Second)
+			if got := f.problems(measure.FailingMessages); len(got) > 0 {
+				f.Fatalf("problems: %q", got)
+			}
+		}
+		f.worker(f.far, f.source, 50, 0)
+		f.awaitDeleted(50)
+	}, jobs, topic, event)
+}
+
 func arrivals(a *forward.Address) int { return int(a.Stats.Ingress.Load()) }
 
 func mentions(part string) func(string) bool {

@@ -3,11 +3,14 @@ package console
 import (
 	"fmt"
 	"net/url"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
+	"sluice/router/control/enroll"
 	"sluice/tests/harness"
 	"sluice/tests/harness/browser"
 	"sluice/tests/harness/rig"
@@ -139,4 +142,19 @@ func TestSortingOnAPhoneByKeyboard(t *testing.T) {
 	b.Do(chromedp.KeyEvent("\t"), chromedp.KeyEvent("\r"))
 	b.WaitFor("Descending")
 	waitValue(t, b, firstCell, "till-002")
+}
+
+// A tooltip is out of reach on a phone and for the keyboard.
+func TestCertificateDetailsNeedNoMouse(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "ca")
+	rig.Must(t, enroll.Dir(dir).Init("A", enroll.Address{Host: "a", Port: "1"}, 9000*time.Hour, nil))
+	r := harness.Start(t, harness.Listeners("authenticatePeer: no")+fmt.Sprintf("sslProfile {\n name: s\n caCertFile: %s\n}\n", filepath.Join(dir, "ca.pem")))
+	inBothLayouts(t, page(r)+"#/certificates", func(t *testing.T, b *browser.Page, layout string) {
+		b.WaitFor("trusted CA")
+		b.Do(chromedp.Focus("summary"), chromedp.KeyEvent("\r"))
+		b.WaitFor("SHA-256", "ca.pem")
+		replaceSearch(b, "trusted")
+		b.WaitFor("1 of 1 row matches.", "SHA-256") // drawing the table again keeps them open
+		b.Picture("certificate-" + layout)
+	})
 }

@@ -177,3 +177,16 @@ func TestUpgradeReportsTheIdleTimeout(t *testing.T) {
 		}
 	}
 }
+
+func TestNestedSectionGetsItsDistribution(t *testing.T) {
+	p := upgrade(t, "old.yaml", "listener: {host: localhost}\naddress: [{prefix: news, distribution: topic}, {prefix: news/big, priority: 9}]")
+	if p.Config == nil || !p.Config.Addresses[1].DecidesDistribution() || p.Config.Addresses[1].Distribution != config.Balanced {
+		t.Fatalf("%v\n%s", p.Mistakes, p.Text)
+	}
+	if look := strings.Join(p.Look, "\n"); !strings.Contains(look, "added distribution: balanced, so these addresses stay balanced") {
+		t.Errorf("the report asks for a look at %q", look)
+	}
+	if len(p.Open) > 0 || strings.Contains(p.Text, "insecure") {
+		t.Errorf("the line is called insecure: %q\n%s", p.Open, p.Text)
+	}
+}

@@ -2,61 +2,99 @@ package config
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
+	"sluice/router/address"
 	"sluice/router/address/deadletter"
 )
 
-// checkNestedSections warns of an address section that takes addresses out of a work queue, or out of its ordering, without
-// saying so. Only the most specific section applies to an address, which is easy to overlook when adding a section for one limit.
+// Only the most specific address section applies to an address, and it inherits nothing. That is easy to overlook when adding a
+// section for one limit, so this file checks what such a section takes away from the section around it.
+
+// Sample returns a name that stands for the section's addresses when looking for the section around it. A wildcard counts as a
+// word there.
+func (a *Address) Sample() string { return cmp.Or(a.Prefix, a.Pattern) }
+
+// overrides reports whether a takes addresses from outer, which matches a's sample.
+func (a *Address) overrides(outer *Address) bool {
+	var both address.Tree[*Address]
+	both.Insert(outer.Match, outer)
+	both.Insert(a.Match, a)
+	best, _ := both.Match(a.Sample())
+	return best == a
+}
+
+// CheckInside returns an error if a would turn a part of a topic or work queue into plain balanced addresses without saying so.
+// Outer is the section that would apply to a's sample without a. Multicast is exempt, because files of Qpid Dispatch must load.
+func (a *Address) CheckInside(outer *Address) error {
+	var kind, harm, setting string
+	switch {
+	case a.DecidesDistribution():
+		return nil
+	case outer.Distribution == Topic:
+		kind, harm, setting = "topic", "subscribers would compete for its messages", "distribution: topic"
+	case outer.SetsWorkQueue() && !a.NoWorkQueue:
+		kind, harm, setting = "work queue", "its jobs would not be kept or retried", "workQueue: yes"
+	default:
+		return nil
+	}
+	if !a.overrides(outer) {
+		return nil
+	}
+	return fmt.Errorf("%s is inside the %s with %s, but inherits nothing from it, so %s; add %s, or distribution: balanced if that is intended",
+		spelling(a.Prefix, a.Pattern), kind, spelling(outer.Prefix, outer.Pattern), harm, setting)
+}
+
+// checkNestedSections applies CheckInside to each address section, and warns of one that drops another setting of a work queue.
 func (b *builder) checkNestedSections() {
 	c := b.config
-	if !slices.ContainsFunc(c.Addresses, func(a Address) bool { return a.SetsWorkQueue() }) {
+	if !slices.ContainsFunc(c.Addresses, func(a Address) bool { return a.SetsWorkQueue() || a.Distribution == Topic }) {
 		return
 	}
 	sections := c.addressTree()
 	for i := range c.Addresses {
 		a := &c.Addresses[i]
-		// The section's own text stands for its addresses. A wildcard counts as a word there.
-		sample := cmp.Or(a.Prefix, a.Pattern)
-		if best, _ := sections.Match(sample); best != a {
-			continue
-		}
 		sections.Remove(a.Match)
-		outer, found := sections.Match(sample)
+		outer, found := sections.Match(a.Sample())
 		sections.Insert(a.Match, a)
 		if !found {
 			continue
 		}
-		if target, _ := deadletter.Target(outer.DeadLetterAddress, ""); outer.DeadLetterAddress != "" {
-			if best, _ := sections.Match(target.Text); best == a { // the outer queue's dead letters need no order
-				continue
-			}
+		if err := a.CheckInside(outer); err != nil {
+			why := fmt.Sprintf("these addresses stay balanced, unlike the others of %s, and JMS clients cannot use them as topics", spelling(outer.Prefix, outer.Pattern))
+			repair := &Repair{Pos: a.Pos, Add: "distribution: balanced", Why: why, Secure: true}
+			b.refuseUnsafe(Problem{Pos: a.Pos, Text: err.Error(), Repair: repair}, a.Pos, outer.Pos)
+			continue
 		}
-		if setting := droppedSetting(outer, a, b.addresses[i]); setting != "" {
+		setting := droppedOrder(outer, a, b.addresses[i])
+		if setting != "" && a.overrides(outer) && deadLetterSection(outer, sections) != a { // dead letters need no order
 			b.warn(a.Pos, "%s of %s %s does not apply to %s, because only the most specific section applies; add %[1]s: yes here, or %[1]s: no if that is intended",
 				setting, spelling(outer.Prefix, outer.Pattern), refer(a.Pos, outer.Pos), spelling(a.Prefix, a.Pattern))
 		}
 	}
 }
 
-// droppedSetting returns the work queue setting of outer that inner could have but does not mention, or "". The entity is inner's.
-func droppedSetting(outer, inner *Address, e *entity) string {
-	anycast := inner.Distribution == Balanced || inner.Distribution == Closest
-	phased := inner.Waypoint || inner.IngressPhase != 0 || inner.EgressPhase != 0
+// deadLetterSection returns the section that applies to the dead letters of a queue, or nil.
+func deadLetterSection(queue *Address, sections *address.Tree[*Address]) *Address {
+	if queue.DeadLetterAddress == "" {
+		return nil
+	}
+	target, _ := deadletter.Target(queue.DeadLetterAddress, "")
+	section, _ := sections.Match(target.Text)
+	return section
+}
+
+// droppedOrder returns the setting by which outer orders its jobs, if inner is a work queue that could have it but does not
+// mention it. Otherwise it returns "". The entity is inner's.
+func droppedOrder(outer, inner *Address, e *entity) string {
 	switch {
-	case !anycast, phased, inner.Fallback, inner.returnsMessages(): // these contradict a work queue
-		return ""
-	case e.get("messageGroups") != nil, e.get("singleActive") != nil:
-		return ""
-	case e.get("workQueue") != nil && !inner.WorkQueue:
+	case !inner.IsWorkQueue(), e.get("messageGroups") != nil, e.get("singleActive") != nil:
 		return ""
 	case outer.MessageGroups && inner.Distribution == Balanced:
 		return "messageGroups"
 	case outer.SingleActive:
 		return "singleActive"
-	case outer.SetsWorkQueue() && !inner.IsWorkQueue():
-		return "workQueue"
 	}
 	return ""
 }

@@ -13,7 +13,7 @@ import (
 func TestChangedDeclarationsAreReported(t *testing.T) {
 	sections := []string{
 		"prefix: events\ndistribution: topic\nkeepSubscriptionSeconds: 10", "prefix: events/a\ndistribution: topic\nkeepSubscriptionSeconds: 20",
-		"pattern: */b\ndistribution: topic\nkeepSubscriptionSeconds: 30", "prefix: events/b\ndistribution: closest", "prefix: other",
+		"pattern: */b\ndistribution: topic\nkeepSubscriptionSeconds: 30", "prefix: events/b\ndistribution: closest", "prefix: other\ndistribution: balanced",
 		"pattern: $share/x/events/a", "pattern: $share/x/events/a\nretrySeconds: 7", "pattern: $share/y/events/b\nselector: n = 1", "pattern: $share/z/events/#",
 	}
 	const topics = "address {\npattern: \"#\"\ndistribution: topic\n}\n"
@@ -51,7 +51,7 @@ func TestChangedDeclarationsAreReported(t *testing.T) {
 				t.Fatalf("step %d: the change of %s is not reported", step, d.Spec.Public())
 			}
 		}
-		if step%10 != 9 && sections[i] == "prefix: other" && len(reported) > 0 {
+		if step%10 != 9 && sections[i] == "prefix: other\ndistribution: balanced" && len(reported) > 0 {
 			t.Fatalf("step %d: an unrelated section has changed %d declarations", step, len(reported))
 		}
 		before = after

@@ -118,9 +118,11 @@ func TestLive_SlowReceivers(t *testing.T) {
 		r.Inside().StuckAfter(10 * time.Second)
 		slow := []*peer.Peer{r.Receiver("worker", "q", 1), r.Receiver("subscriber", "t/#", 1)}
 		r.Receiver("bystander", "t/other", 1)
-		sendSized(r.Sender("producer", "q"), 40, 10)
+		sendSized(r.Sender("producer", "q"), 20, 10)
+		trickle := r.Sender("producer", "q") // the backlog of a queue is a problem only if it does not shrink
 		sendSized(publishOn(r.Connect("publisher"), "t/a").Peer, 40, 10)
 		for i := range uint32(20) {
+			trickle.Write(peer.With(peer.Transfer(0, i), peer.Text("m")))
 			for _, in := range slow {
 				in.Write(peer.Accept(i), peer.Flow(0, i+1, 1))
 			}
@@ -135,6 +137,7 @@ func TestLive_SlowReceivers(t *testing.T) {
 			problem {Kind=slow-subscriber Peers=[worker] Since=@1s Text=worker (pipe) at router router takes 1 message a second from "q" and is 20 messages behind}
 			link {Container=bystander}
 			link {Container=producer WaitsForPeer=[worker]}
+			link {Container=producer}
 			link {Container=publisher WaitsForPeer=[subscriber]}
 			link {Container=subscriber WaitsForPeer=[subscriber]}
 			link {Container=worker WaitsForPeer=[worker]}`)

@@ -53,7 +53,7 @@ func TestProblems_ReceiversThatPull(t *testing.T) {
 				t.Fatalf("after %d messages %d links are blocked", id, n)
 			}
 		}
-		wantProblems(t, "while it asks", r, "slow-subscriber q")
+		wantProblems(t, "while it asks, and its backlog shrinks", r)
 		time.Sleep(17 * time.Second)
 		wantProblems(t, "when it asks no more", r, "stuck-receiver q")
 		in.Write(Flow(0, 60, 100))
@@ -99,11 +99,11 @@ func TestProblems_ReceiversThatAreSlow(t *testing.T) {
 		for id := range uint32(20) {
 			time.Sleep(2 * time.Second)
 			in.Write(Accept(id))
-			if got := problems(r); len(got) > 0 && (id < 9 || !slices.Equal(got, []string{"slow-subscriber q"})) {
+			if got := problems(r); len(got) > 0 {
 				t.Errorf("after %d messages the problems are %q", id, got)
 			}
 		}
-		wantProblems(t, "while it works", r, "slow-subscriber q")
+		wantProblems(t, "while it works, and its backlog shrinks", r)
 		for id := uint32(21); id < 31; id++ {
 			time.Sleep(2 * time.Second)
 			in.Write(Accept(id))
@@ -114,7 +114,7 @@ func TestProblems_ReceiversThatAreSlow(t *testing.T) {
 		}
 		in.Write(Accept(20))
 		time.Sleep(time.Second) // for as long an answer holds
-		wantProblems(t, "when it has answered that, too", r, "slow-subscriber q")
+		wantProblems(t, "when it has answered that, too", r)
 		time.Sleep(17 * time.Second)
 		wantProblems(t, "when it has stopped", r, "stuck-receiver q")
 		if got, want := r.Inside().Problems()[0].Text, `in (pipe) has 69 messages from "q" and does not settle them`; got != want {

@@ -38,6 +38,7 @@ type pace struct {
 	rate    float64       // messages a second, smoothed
 	worked  time.Duration // the total time in which it finished messages while others waited
 
+	trend      backlogTrend
 	lastBehind time.Time
 	reported   bool // it has been reported as a slow worker of a queue
 }
@@ -102,6 +103,7 @@ func (st *State) samplePaces(now time.Time) {
 			if p == nil {
 				p = &pace{address: a, backlog: b, since: now, sampled: now}
 			}
+			p.trend.sample(b.Waiting+b.Unsettled, b.Done, now)
 			p.lastBehind = now
 			behind[b.Link] = p
 		}
@@ -129,8 +131,12 @@ func (p *pace) continues(now time.Time) bool {
 
 // isSlow reports whether the receiver makes progress, but has been behind for the duration age. If the address allows a
 // longer time for a job, that time applies instead, so that one long job or one burst is not reported. A backlog that keeps
-// growing while jobs are being finished is still reported after age.
+// growing while jobs are being finished is still reported after age. The workers of a queue are not slow if
+// their backlog shrinks, unless it blocks the senders.
 func (p *pace) isSlow(age time.Duration, now time.Time) bool {
+	if isQueue(p.address) && p.address.Gate() != links.GateFull && p.trend.shrinks(age, now) {
+		return false
+	}
 	limit := max(age, jobTime(p.address))
 	growing := p.worked >= age && p.grew.Sub(p.since) >= age
 	return now.Sub(p.moved) <= limit && (p.sampled.Sub(p.since) >= limit || growing)

@@ -229,7 +229,7 @@ func TestDeadLetterWithoutReader(t *testing.T) {
 					}
 				}
 				wantSaid(reason, "jobs", "x", "--ttl", "1s", "--timeout", "5")
-				wantSaid(reason+`. No receiver for "failed"`, "--to", "jobs", "x", "--ttl", "1s", "--timeout", "25")
+				wantSaid(reason+`. Dead letters: router `+p.producerAt+` has moved 2 jobs`, "--to", "jobs", "x", "--ttl", "1s", "--timeout", "25")
 
 				p.produce("jobs", "x", "--ttl", "1s")
 				time.Sleep(15 * time.Second)
@@ -328,7 +328,7 @@ func TestSendOfDurableJobWithoutWorker(t *testing.T) {
 	})
 }
 
-// Every router that holds jobs is listed, the largest backlog first, and a folded entry names the next ones.
+// Every router that holds jobs is listed, the largest backlog first, and the table has one entry for them.
 func TestEveryBacklogIsListed(t *testing.T) {
 	commandtest.StartSignalHandling()
 	var reports map[string]json.RawMessage
@@ -353,8 +353,8 @@ func TestEveryBacklogIsListed(t *testing.T) {
 		if want := []string{"B40", "F30", "A20", "E10"}; !slices.Equal(got, want) {
 			t.Errorf("the backlogs are %q, want %q", got, want)
 		}
-		if text, _ := p.sluice("A", "stat", "problems", "--all"); !strings.Contains(strings.Join(strings.Fields(text), " "), `"jobs" (30 waiting at F)`) {
-			t.Errorf("the folded entry lacks the second backlog:\n%s", text)
+		if text, _ := p.sluice("A", "stat", "problems", "--all"); strings.Count(text, "WARNING") != 1 || !strings.Contains(text, "30 messages wait at router F") {
+			t.Errorf("want one entry, which includes the second backlog:\n%s", text)
 		}
 	})
 	if got := listedInConsole(t, reports); len(got) != 4 || got[0].Waiting != 40 {

@@ -172,3 +172,20 @@ func TestRequestsFromOtherRoutersAreCounted(t *testing.T) {
 		}
 	})
 }
+
+// Between the last failed request to an edge router and the problem lost-router, there is no moment at which all seems well.
+func TestNoAllClearWhileAFrozenEdgeRouterTimesOut(t *testing.T) {
+	inMesh(t, false, func(s *shellSession) {
+		s.do("freeze E")
+		var got string
+		for begun := time.Now(); time.Since(begun) < 40*time.Second; s.do("sleep 200ms") {
+			got = s.do("sluice stat problems --all --timeout 100ms")
+			if strings.Contains(got, "no problems found") {
+				t.Fatalf("after %v:\n%s", time.Since(begun), got)
+			}
+		}
+		if !strings.Contains(got, "Router E is lost") {
+			t.Errorf("the edge router has not timed out:\n%s", got)
+		}
+	})
+}

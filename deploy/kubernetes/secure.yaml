@@ -1811,6 +1811,16 @@ spec:
               They are rejected, released, modified, expired or dropped. "sluice stat problems --all" names the client and its last error.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMessagesFailing'
   
+        - alert: SluiceDeadLetters
+          expr: sluice_problem{kind="dead-letters"} > 0
+          labels:
+            severity: warning
+          annotations:
+            summary: 'jobs of "{{ $labels.name }}" have become dead letters, as {{ $labels.instance }} reports'
+            description: >-
+              "sluice stat problems --all" says how many, why, and which worker has rejected them.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceDeadLetters'
+  
         - alert: SluiceJobsGivenUp
           expr: sluice_problem{kind="given-up-jobs"} > 0
           labels:

@@ -85,7 +85,7 @@ func checkFit(t *testing.T, b *browser.Page, name string) {
 func TestWorkQueue(t *testing.T) {
 	b := browser.Open(t, page(failingQueue(t).Router("A"))+"#/addresses")
 	b.WaitFor("jobs/images\tFailing\twork queue\nretries for 5 minutes, dead letters to failed", "single active, accepted when queued, retries for 5 minutes",
-		"at least", "8\n8 paused\n\t–\t")
+		"8\n8 paused\n\toldest: ")
 	checkFit(t, b, "addresses")
 	b.Click("jobs/images")
 	b.WaitFor("Paused\n8", "Retries\nfor 5 minutes", "Worker timeout\n90 seconds", "A job is accepted\nwhen it is done")

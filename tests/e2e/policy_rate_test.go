@@ -421,3 +421,25 @@ func TestRateLimit_SparesARoutedCoordinator(t *testing.T) {
 		l.client.Until("", "flow link-credit=10")
 	})
 }
+
+func TestRateLimit_TrafficCountsTheLimitedSenders(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newRateBed(t, 10)
+		limited := func() (n int) {
+			for _, row := range b.r.Inside().Traffic() {
+				n += row.RateLimited
+			}
+			return n
+		}
+		b.session(b.r).MustSender("q", rawclient.SenderOptions{})
+		wait(5)
+		if n := limited(); n != 0 {
+			t.Errorf("%d senders are limited while nobody sends", n)
+		}
+		b.flood()
+		wait(5)
+		if n := limited(); n != 1 {
+			t.Errorf("%d senders are limited, want 1", n)
+		}
+	})
+}

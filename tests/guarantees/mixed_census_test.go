@@ -80,7 +80,7 @@ func (m *mixed) checkProblems() {
 	m.sleep(time.Minute) // longer than the grace period of any problem
 	for _, r := range m.live {
 		for _, p := range r.Inside().Problems() {
-			hopelessJobs := (p.Name == retried || p.Name == queued) && (p.Kind == "given-up-jobs" || p.Kind == "failing-messages")
+			hopelessJobs := (p.Name == retried || p.Name == queued) && (p.Kind == "given-up-jobs" || p.Kind == "dead-letters" || p.Kind == "failing-messages")
 			if !caused[string(p.Kind)] && !hopelessJobs {
 				m.violation("problem in a healthy run", "%s at %s: %s", p.Kind, r.ID, p.Text)
 			}

@@ -16,8 +16,8 @@ import (
 // rootCauses removes the problems that repeat the cause of an earlier one, or that another problem explains. The console
 // has the same rules (problems.js).
 //
-// A router that holds messages is no repetition, since its restart would discard them. A missing receiver is listed even
-// when another problem may explain it, but after that problem.
+// A partial report is no repetition, and replaces the reports of its cause that are not partial. A missing receiver is listed
+// even when another problem may explain it, but after that problem.
 func rootCauses(problems []*item) (roots []*item) {
 	explained := make(map[string]bool)
 	listed := make(map[string]bool)
@@ -25,12 +25,15 @@ func rootCauses(problems []*item) (roots []*item) {
 		for _, cause := range i.problem.explains {
 			explained[cause] = explained[cause] || cause != i.problem.cause
 		}
+		if i.problem.partial {
+			listed[i.problem.cause] = true
+		}
 	}
 	var effects []*item
 	for _, i := range problems {
 		p := i.problem
 		switch {
-		case p.cause != "" && listed[p.cause] && p.waiting == 0:
+		case p.cause != "" && listed[p.cause] && !p.partial:
 		case !explained[p.cause]:
 			roots = append(roots, i)
 		case p.kind == measure.NoReceivers:

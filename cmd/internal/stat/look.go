@@ -149,9 +149,6 @@ func (l *Look) part(ctx context.Context, v *View, routers []Router, number int) 
 		return failed
 	}
 	l.noteLacking(v, sources)
-	if v.causes && l.everyProblem == nil {
-		l.noteStopped(ctx, sources)
-	}
 	columns, counters := l.columns(v, served)
 	sorted, err := l.sorted(v, served)
 	if err != nil {
@@ -168,7 +165,11 @@ func (l *Look) part(ctx context.Context, v *View, routers []Router, number int) 
 			fmt.Fprintln(l.Out, v.title)
 		}
 	}
-	return l.print(ctx, v, sources, columns, counters, sorted)
+	err = l.print(ctx, v, sources, columns, counters, sorted)
+	if err == nil && v.causes && l.everyProblem == nil {
+		l.noteAbsent(ctx, sources)
+	}
+	return err
 }
 
 // noteLacking says once which routers lack attributes of a view.

@@ -24,8 +24,9 @@ const (
 type failureSampler struct {
 	history        failures.History
 	sampled        time.Time
-	failedAttempts uint64 // of all receivers
-	receiversFail  bool   // according to the last sample
+	failedAttempts uint64            // of all receivers
+	receiversFail  bool              // according to the last sample
+	rejected       map[string]uint64 // attempts, by address
 }
 
 // A failedReceiver holds the counters, as of the last scan, of an outgoing link that has had a failure.
@@ -50,6 +51,7 @@ func (st *State) sampleFailures(now time.Time) bool {
 		return false // the next sample includes all successes until then, which can delay a report by one interval
 	}
 	addresses, failedAttempts := st.observeAddresses()
+	st.sampleRejections(addresses, now)
 	if (failedAttempts != f.failedAttempts || f.receiversFail) && linkCount+st.Shared.Table.Len() <= maxSurveyed {
 		st.countAttempts(addresses)
 	}

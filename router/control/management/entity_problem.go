@@ -34,6 +34,6 @@ func problemValues(p *measure.Problem) map[string]any {
 		"name": p.ID(), "kind": string(p.Kind), "affectedType": schema.Prefix + p.Type, "affected": orNil(p.Entity), "subject": orNil(p.Name), "peers": texts(p.Peers),
 		"since": small(p.Since.Unix()), "text": p.Text, "critical": p.Critical, "advice": p.Advice, "command": p.Command,
 		"heading": p.Heading, "rank": small(int64(p.Rank())), "cause": orNil(p.Cause), "explains": texts(p.Explains),
-		"address": orNil(p.Address), "connectionId": connection, "waiting": small(int64(p.Waiting)),
+		"address": orNil(p.Address), "connectionId": connection, "waiting": small(int64(p.Waiting)), "partial": p.Partial,
 	}
 }

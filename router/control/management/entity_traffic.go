@@ -83,6 +83,8 @@ var trafficGetters = getters[traffic.Address]{
 	"retrying":          retryingJobs,
 	"oldestJobSeconds":  oldestJobSeconds,
 	"deadLetters":       func(a *traffic.Address) any { return a.DeadLetters },
+
+	"rateLimitedSenders": func(a *traffic.Address) any { return uint32(a.RateLimited) },
 }
 
 func retryingJobs(a *traffic.Address) any {

@@ -51,6 +51,7 @@ type Address struct {
 	Balance     links.BalanceCounts
 	LastFailure *links.Failure // of a receiver here; nil for none
 	DeadLetters uint64         // jobs that this router has moved from the address to a dead-letter address
+	RateLimited int            // senders that wait for their turn under their user's rate limit
 	workQueue   *WorkQueue     // unexported, because public signatures lead to Address
 }
 

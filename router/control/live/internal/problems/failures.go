@@ -122,6 +122,9 @@ func (s *Snapshot) failingAtReceivers(group []*failures.Report) measure.Problem 
 		p.Advice = "Find out why that receiver hangs, or raise unsettledTimeoutSeconds on the address"
 	case r.Receiver.Outcome == "rejected":
 		p.Advice = "Fix or stop that receiver, or correct the messages"
+		if s.reportsDeadLetters(r.Address) {
+			p.Cause = deadLettersCause(r.Address)
+		}
 	}
 	p.Text += "; " + lastAttemptText(r.Receiver)
 	if r.Receiver.MessageID != "" {

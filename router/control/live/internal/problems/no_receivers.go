@@ -81,7 +81,7 @@ func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) 
 			return p
 		}
 	}
-	p.Cause = noReceiversCause(p.Name)
+	p.Cause, p.Partial = noReceiversCause(p.Name), true
 	p.Text = fmt.Sprintf("nobody receives from %q, and %s at router %s", name, senders, s.ID)
 	p.Advice = "Start a receiver, or compare the spelling with other addresses"
 	p.Command = seeAddresses
@@ -116,7 +116,7 @@ func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) 
 	case s.NoUplink:
 		p.Text, p.Cause = unknown+"; it has no uplink", uplinkCause(s.ID)
 		p.Advice, p.Command = "See why its connectors fail", s.here(seeConnectors)
-		p.Waiting = 0 // the problem no-uplink counts them
+		p.Waiting, p.Partial = 0, false // the problem no-uplink counts them
 	case refused != nil:
 		if !a.DeliveredHere { // otherwise the real receiver may have stopped, and this one be rightly refused
 			p.Heading = fmt.Sprintf("Receiver of %q is refused", measure.Cut(p.Name, maxHeadingName))
@@ -128,6 +128,8 @@ func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) 
 		p.Cause, p.Command = "", s.here(seeRefusals)
 	case s.Directory.Similar(p.Name) != "":
 		p.Advice = didYouMean(s.Directory.Similar(p.Name)) + ". See the addresses"
+	default:
+		s.deferToDeadLetters(a, &p)
 	}
 	return p
 }

@@ -175,6 +175,10 @@ var rules = []rule{
 		others: "other subscriptions have lost messages at router %s", seeAll: seeSubscriptions,
 	},
 	{
+		kind: measure.DeadLetters, find: deadLetters, heading: "Jobs of %q have become dead letters",
+		others: "other work queues have dead letters at router %s", seeAll: seeTraffic,
+	},
+	{
 		kind: measure.GivenUpJobs, find: givenUpJobs, heading: "Work queue %q gave up jobs",
 		others: "other work queues have given up jobs at router %s", seeAll: seeTraffic,
 	},

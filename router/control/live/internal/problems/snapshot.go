@@ -78,6 +78,7 @@ type Snapshot struct {
 	DominantSenders []DominantSender
 	FilterBacklogs  []FilterBacklog
 	Losses          []Loss
+	DeadLetters     []DeadLetters
 	UnmatchedTopics []UnmatchedTopic
 	PendingChanges  []PendingChange
 }
@@ -185,6 +186,7 @@ type BlockedAddress struct {
 	Senders, Waiting int
 	DeadLetters      int     // dead letters among the waiting messages
 	Peers            []*Peer // the peer of each incoming link
+	Unread           bool    // dead letters wait, and it has no receiver
 	DurableJobs      bool    // senders wait because their jobs are durable, although the queue accepts others on arrival
 	DeliveredHere    bool    // a client of this router has received messages from it
 }
@@ -256,10 +258,23 @@ type Loss struct {
 	Count, Unevaluated, Receivers uint64
 	Cause                         string
 	Jobs                          bool
+	AllMoved                      bool // all of these jobs have become dead letters
 
 	Named    bool // it is a named subscription
 	Declared bool
 	Ended    bool // the named subscription does not exist now
+}
+
+// DeadLetters describes the recent dead letters of a work queue. The router of a job's sender moves the job, but only the router of
+// the worker knows who has rejected it.
+type DeadLetters struct {
+	Queue, To string // the names of the queue and of its dead-letter address
+	Key       string // of the queue
+
+	Count uint64 // the jobs that this router has moved
+	Cause string // of the last one, in words that complete "the last one ..."
+
+	Worker *failures.Party // the last worker at this router that has rejected a job; nil for none
 }
 
 // An Absence is a durable or declared subscription that has no worker, and for which jobs wait at this router.

@@ -149,6 +149,7 @@ func (r *rule) problem(f finding) measure.Problem {
 	case "connection":
 		p.Entity = fmt.Sprint(p.Connection)
 	}
+	p.Partial = p.Partial || p.Waiting > 0
 	p.Peers = slices.Clone(p.Peers)
 	for i := range p.Peers {
 		p.Peers[i] = Short(p.Peers[i])

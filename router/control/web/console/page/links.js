@@ -7,7 +7,7 @@ import { oneOf } from "./selection.js";
 import { addressOf, duration, many, number } from "./words.js";
 
 const LINK = ["identity", "linkName", "linkType", "linkDir", "owningAddr", "connectionId", "peer", "trafficAddress", "deliveryCount", "creditAvailable", "capacity", "undeliveredCount", "unsettledCount",
-  "oldestUnsettledSeconds", "zeroCreditSeconds", "waitsFor", "waitsForPeer", "waitsSeconds", "streamWaitsFor",
+  "oldestUnsettledSeconds", "zeroCreditSeconds", "waitsFor", "waitsForAddress", "waitsForPeer", "waitsSeconds", "streamWaitsFor",
   "waitReason", "receiverRole", "rejectedCount", "releasedCount", "modifiedCount"];
 const CONNECTION = ["identity", "container", "host", "user", "role"];
 
@@ -98,6 +98,7 @@ function condition(l, stuck) {
     if (["stream", "receivers", "window"].includes(l.waitsFor) && Object.hasOwn(STREAM, l.streamWaitsFor)) {
       return { bad: 1, words: `has a large message that ${waits} ${STREAM[l.streamWaitsFor](l.waitsForPeer)}` };
     }
+    if (l.waitReason === "dead-letter") return { bad: 1, words: `${waits} a reader of ${addressOf(l.waitsForAddress)} to accept its dead letters` };
     switch (l.waitsFor) {
       case "receiver": return { bad: 1, words: l.waitsForPeer?.length ? `${waits} a worker of ${l.waitsForPeer}` : "waits: nobody receives from this address" };
       case "receivers": return { bad: 1, words: `${waits} ${l.waitsForPeer ?? "a receiver"}` };

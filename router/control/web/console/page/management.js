@@ -13,6 +13,8 @@ const SCHEMA_TTL = 300_000; // a router may be upgraded while the page is open
 
 export class Management {
   sizes = new ListSizes();
+  /** @type {Set<string>} The IDs of the routers whose last request timed out. */
+  silent = new Set();
   roster = new Roster(this);
   /** The ID of the router that the page is connected to. */
   self = "";
@@ -31,7 +33,6 @@ export class Management {
     m.waiting = new Map();
     m.senders = new Map();
     m.schemas = new Map();
-    m.silent = new Set(); // ids of routers whose last request timed out
     m.next = 0;
     m.replies = await m.connection.receive(null, 100, (reply) => {
       const told = m.waiting.get(reply.properties.correlationId);

@@ -1,6 +1,6 @@
 // What is wrong at any router of the mesh, worst first.
 
-const NAMES = ["identity", "kind", "critical", "rank", "cause", "explains", "affectedType", "affected", "subject", "peers", "since", "heading", "text", "advice", "command", "address", "connectionId", "waiting"];
+const NAMES = ["identity", "kind", "critical", "rank", "cause", "explains", "affectedType", "affected", "subject", "peers", "since", "heading", "text", "advice", "command", "address", "connectionId", "waiting", "partial"];
 
 /**
  * Makes a suggested command safe to paste on Windows. A Unix router puts names that peers have chosen in single quotes, which
@@ -38,13 +38,17 @@ export async function findProblems(page) {
 /** @param {import("./types.js").Entity[]} reports */
 export const worstFirst = (reports) => reports.sort((a, b) => b.critical - a.critical || a.rank - b.rank || (b.waiting ?? 0) - (a.waiting ?? 0) || a.since - b.since);
 
+/** @param {import("./types.js").Entity} p sluice 0.8 lacks the attribute. */
+const isPartial = (p) => p.partial || p.waiting > 0;
+
 /**
  * Removes the reports that repeat a cause, or that another problem explains. "sluice stat" has the same rules (causes.go).
  * @param {import("./types.js").Entity[]} reports worst first
  */
 export function rootCauses(reports) {
-  const explained = new Set(reports.flatMap((p) => (p.explains ?? []).filter((/** @type {string} */ effect) => effect !== p.cause))), listed = new Set();
-  const distinct = reports.filter((p) => p.cause == null || ((!listed.has(p.cause) || p.waiting > 0) && listed.add(p.cause)));
+  const explained = new Set(reports.flatMap((p) => (p.explains ?? []).filter((/** @type {string} */ effect) => effect !== p.cause)));
+  const listed = new Set(reports.filter(isPartial).map((p) => p.cause));
+  const distinct = reports.filter((p) => p.cause == null || isPartial(p) || (!listed.has(p.cause) && listed.add(p.cause)));
   const effects = distinct.filter((p) => explained.has(p.cause) && p.kind === "no-receivers");
   return [...distinct.filter((p) => !explained.has(p.cause)), ...effects];
 }
@@ -81,7 +85,7 @@ const groupOf = (p) => p.cause ?? `${p.kind} ${p.address ?? p.subject ?? p.headi
  */
 function followsFrom(p, root) {
   if (p.address == null || p.address !== root.address) return false;
-  if (p.kind === "given-up-jobs") return ["stuck-receiver", "failing-messages", "no-receivers"].includes(root.kind);
+  if (p.kind === "given-up-jobs" || p.kind === "dead-letters") return ["stuck-receiver", "failing-messages", "no-receivers"].includes(root.kind);
   if (root.kind !== "stuck-receiver") return false;
   if (p.kind === "failing-messages") return p.connection != null && p.connection === root.connection;
   return p.kind === "slow-subscriber" && p.heading.startsWith("Workers of "); // they do the stuck worker's share too

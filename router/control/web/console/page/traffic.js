@@ -17,9 +17,10 @@ import { addressOf, number } from "./words.js";
 
 const COUNTERS = ["fromClients", "toClients", "fromBrokers", "toBrokers", ...OUTCOMES, "failedAttempts"];
 const BACKLOG = ["waiting", "unsettled"];
-const SUMMED = [...COUNTERS, ...BACKLOG, "senders", "receivers", "brokerSenders", "brokerReceivers", "stuckReceivers", "paused"];
+const SUMMED = [...COUNTERS, ...BACKLOG, "senders", "receivers", "brokerSenders", "brokerReceivers", "stuckReceivers", "paused", "deadLetters",
+  "rateLimitedSenders"];
 const FLAGS = ["distribution", "dynamic", "linkRouted", "full"];
-const TRAFFIC = ["address", ...SUMMED, ...FLAGS, "workQueueSettings", "underWay", "lastFailure", "lastError", "lastFailureUser", "lastFailureContainer"];
+const TRAFFIC = ["address", ...SUMMED, ...FLAGS, "workQueueSettings", "oldestJobSeconds", "underWay", "lastFailure", "lastError", "lastFailureUser", "lastFailureContainer"];
 const CONNECTION = ["identity", "container", "role", "dir", "active", "bytesIn", "bytesOut"];
 /** An address is stuck when its backlog has not moved for this long. */
 const STUCK_AFTER = 10_000;
@@ -111,8 +112,7 @@ export class Traffic {
     this.omitted = Math.max(0, ...answers.map((a) => a.addresses.omitted ?? 0));
     for (const a of this.addresses.values()) {
       if (a.waiting && !a.toClients && !a.toBrokers) a.stalledSince = before.get(a.name)?.stalledSince ?? at;
-      a.stalledFor = at - (a.stalledSince ?? at);
-      a.stalled = a.stalledFor >= STUCK_AFTER;
+      a.stalled = at - (a.stalledSince ?? at) >= STUCK_AFTER;
       a.backlog = before.get(a.name)?.waiting ? a.waiting : 0; // what only one poll sees is a burst
       const wildcards = a.distribution === "topic" ? wildcardsOf(a.name) : [];
       a.patterns = wildcards.map((row) => row.address);
@@ -180,6 +180,7 @@ export class Traffic {
       for (const name of FLAGS) sum[name] ||= row[name];
       // A job is retried by the settings of its sender's router. Qpid Dispatch reports neither those nor paused jobs.
       if (row.workQueueSettings && (row.waiting || row.senders || !sum.workQueue)) sum.workQueue = row.workQueueSettings;
+      if (row.oldestJobSeconds != null) sum.oldestJobSeconds = Math.max(sum.oldestJobSeconds ?? 0, row.oldestJobSeconds);
       sum.pausedUnknown ||= row.waiting > 0 && row.paused == null;
       // Each router has its own last failure. One whose count has just risen has the newest.
       if (row.lastFailure && (row.failedAttempts || !sum.lastFailure)) sum.lastFailure = lastFailure(row);

@@ -12,6 +12,7 @@ import { Rates, duration, many, number, rate } from "../words.js";
 import { linkColumns } from "./links.js";
 import { problemList } from "./problems.js";
 import { Receiver } from "./receive.js";
+import { countOutcomes, describeOutcome } from "./sent.js";
 import { subscriptionColumns, subscriptionsOf } from "./subscriptions.js";
 
 const SHOWN = 10; // clients of each kind, until more are asked for
@@ -85,7 +86,11 @@ export default {
       h("p", { class: "quiet" }, h("span", { class: a.level }, `${a.reason}. `), explain[routing(a)]),
       missingNote([...new Set([...incomplete, ...topic ? subscriptions.missing : []])]),
       problemList(page.problems.filter((p) => p.address === name || p.subject === name || (topic && patterns.includes(p.subject))), page),
-      tiles(lowerBounds({ ...trafficFigures(history, `address/${name}`), ...!ownDeliveries && { Delivered: null }, Paused: a.workQueue && !a.pausedUnknown && a.paused, Subscriptions: topic && subscriptions.rows.length + subscriptions.omitted }, page.traffic)),
+      tiles(lowerBounds({ ...trafficFigures(history, `address/${name}`), ...!ownDeliveries && { Delivered: null },
+        Paused: a.workQueue && !a.pausedUnknown && a.paused,
+        "Oldest job": a.waiting + a.unsettled > 0 && a.oldestJobSeconds != null && duration(a.oldestJobSeconds),
+        "Dead letters": a.deadLetters > 0 && a.deadLetters,
+        Subscriptions: topic && subscriptions.rows.length + subscriptions.omitted }, page.traffic)),
       a.workQueue && workQueueCard(a),
       balanceCard(page.traffic, `address/${name}`, attempts(a)),
       trafficCharts(history, `address/${name}`, ownDeliveries),
@@ -194,20 +199,20 @@ function testBox(page, a) {
 }
 
 async function send(page) {
-  const t = test, begun = performance.now();
+  const t = test;
   const tell = (text) => { t.sent = text; page.draw(); };
-  const late = setTimeout(() => tell("The message waits: no receiver is ready for it."), 700);
+  let late;
   try {
     t.link ??= await page.management.connection.sender(t.address);
     t.link.onclose = () => { t.link = null; };
-    const { outcome, reason } = await t.link.send(encodeMessage({ properties: { to: t.address }, body: t.text }));
-    const took = `${Math.max(1, Math.round(performance.now() - begun))} ms`;
-    tell({
-      accepted: `The message was accepted after ${took}.`, rejected: `A receiver has rejected the message${reason && `: ${reason}`}.`,
-      released: "The message came back: no receiver could take it.", modified: "The message came back: its receiver has failed.",
-    }[outcome]);
+    const before = await countOutcomes(page, t.address), begun = performance.now();
+    late = setTimeout(() => tell(t.link?.waiting ? "The message waits: no receiver is ready for it." : "The message has been sent, and waits for its outcome."), 700);
+    const outcome = await t.link.send(encodeMessage({ properties: { to: t.address }, body: t.text }));
+    const took = performance.now() - begun;
+    clearTimeout(late);
+    tell(await describeOutcome(page, t.address, outcome, before, took));
   } catch (err) {
-    tell(`The message was not sent: ${err.message}.`);
+    tell(`The message has no outcome: ${err.message}.`);
   } finally {
     clearTimeout(late);
   }

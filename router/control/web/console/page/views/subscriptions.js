@@ -2,7 +2,7 @@ import { h } from "../dom.js";
 import { linkTo, listView, peerLink } from "../parts.js";
 import { fullName } from "../peers.js";
 import { MAX_ROWS, oneOf } from "../selection.js";
-import { duration } from "../words.js";
+import { duration, number } from "../words.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
 
@@ -22,10 +22,11 @@ function mergeShared(subscriptions) {
     if (first) for (const name of COUNTS) row[name] = (row[name] ?? 0) + (s[name] ?? 0);
     if (s.absentSeconds != null) row.absentSeconds = Math.max(row.absentSeconds ?? 0, s.absentSeconds);
     if (s.endsInSeconds != null) row.endsInSeconds = Math.min(row.endsInSeconds ?? Infinity, s.endsInSeconds);
+    row.holdsPublishers ||= s.holdsPublishers;
     if (s.receiverCount) row.routers.push(s.router.id);
     merged.set(key, row);
   }
-  return [...merged.values()];
+  return [...merged.values()].map((s) => ({ ...s, class: s.absentSeconds == null ? null : "row-mild" }));
 }
 
 /**
@@ -71,6 +72,12 @@ export async function subscriptionsOf({ management: m, routers }, topic) {
 /** @param {number | undefined} seconds */
 const durationOrDash = (seconds) => (seconds == null ? "–" : duration(seconds));
 
+/** @param {Entity} s The time of an absent subscription does not run at an edge router that has no uplink. */
+function endsIn(s) {
+  if (s.absentSeconds == null || s.endsInSeconds != null) return durationOrDash(s.endsInSeconds);
+  return s.lifetime === "declared" ? "never" : "not while the uplink is down";
+}
+
 /** @type {import("../types.js").Column[]} */
 export const subscriptionColumns = [
   { title: "Address", order: ["address"], value: (s) => s.address, show: (s) => linkTo("addresses", s.address) },
@@ -81,15 +88,15 @@ export const subscriptionColumns = [
   { title: "Matched", order: ["matchedCount"], value: (s) => s.matchedCount, numeric: true },
   { title: "Unmatched", order: ["unmatchedCount"], value: (s) => s.unmatchedCount, numeric: true },
   { title: "Lost", order: ["lostCount"], value: (s) => s.lostCount, numeric: true },
-  { title: "Waiting", order: ["waitingCount"], value: (s) => s.waitingCount, numeric: true },
+  { title: "Waiting", order: ["waitingCount"], value: (s) => s.waitingCount, show: (s) => [number(s.waitingCount), s.holdsPublishers && h("small", {}, "publishers wait")], numeric: true },
   { title: "Absent", order: ["absentSeconds"], value: (s) => s.absentSeconds, show: (s) => durationOrDash(s.absentSeconds), numeric: true },
-  { title: "Ends in", order: ["endsInSeconds"], value: (s) => s.endsInSeconds, show: (s) => durationOrDash(s.endsInSeconds), numeric: true },
+  { title: "Ends in", order: ["endsInSeconds"], value: (s) => s.endsInSeconds, show: endsIn, numeric: true },
   { title: "Routers", value: (s) => s.routers.join(", ") },
 ];
 
 export default listView({
   title: "Subscriptions",
-  about: "Receivers with a filter, a wildcard or a share. Messages that an earlier router filtered out are not in a receiver's unmatched count.",
+  about: "Named subscriptions, also while they have no worker, and receivers with a filter or a wildcard. Messages that an earlier router filtered out are not in a receiver's unmatched count.",
   type: "subscription",
   empty: "There are no subscriptions.",
   guide: "subscriptions",

@@ -1,0 +1,64 @@
+package stat
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"sluice/cmd/internal/management"
+	"sluice/router/control/schema"
+)
+
+var stoppedQuery = management.Query{Type: schema.Prefix + "stoppedRouter", Wanted: []string{"id", "since"}}
+
+// noteAbsent names the routers that a list of problems lacks, which would otherwise look as if the whole mesh were well. A source
+// that has failed is not asked again.
+func (l *Look) noteAbsent(ctx context.Context, sources []*source) {
+	var routers []Router
+	for _, s := range sources {
+		if s.err == nil {
+			routers = append(routers, s.Router)
+		}
+	}
+	l.noteStopped(ctx, routers)
+	if l.Rows == 0 && len(l.Failed) == 0 && l.Scope != nil && l.Scope.WholeMesh() {
+		l.failUnreachable(ctx, routers)
+	}
+}
+
+// failUnreachable adds a failure for each router that is out of reach, but is not yet reported as lost.
+func (l *Look) failUnreachable(ctx context.Context, routers []Router) {
+	answers := make([][]Record, len(routers))
+	askEach(routers, func(i int) { answers[i], _ = readAll(ctx, routers[i], unreachableQuery) })
+	missing := make(map[string]bool)
+	for _, r := range slices.Concat(answers...) {
+		for _, id := range r.texts("unreachableRouters") {
+			missing[id] = true
+		}
+	}
+	for _, r := range routers {
+		delete(missing, r.ID)
+	}
+	for _, id := range slices.Sorted(maps.Keys(missing)) {
+		l.Failed = append(l.Failed, fmt.Errorf("router %s cannot be reached", id))
+	}
+}
+
+// noteStopped names the routers that have shut down cleanly. Qpid Dispatch and sluice 0.8 keep no such record.
+func (l *Look) noteStopped(ctx context.Context, routers []Router) {
+	answers := make([][]Record, len(routers))
+	askEach(routers, func(i int) { answers[i], _ = readAll(ctx, routers[i], stoppedQuery) })
+	stopped := make(map[string]float64)
+	for _, r := range slices.Concat(answers...) {
+		since, _ := r.number("since")
+		stopped[r.text("id")] = max(stopped[r.text("id")], since)
+	}
+	for _, r := range routers {
+		delete(stopped, r.ID) // it has just returned
+	}
+	for _, id := range slices.Sorted(maps.Keys(stopped)) {
+		l.Notes = append(l.Notes, fmt.Sprintf("router %s has been stopped since %s", id, clock(time.Unix(int64(stopped[id]), 0), time.Now())))
+	}
+}

@@ -83,20 +83,23 @@ func TestUpstream_CutLosesNothing(t *testing.T) {
 	})(t)
 }
 
-// The time may end at either router. The publisher must not learn the subscription's name.
+// The time may end at either router, but at the shop it does not run during a cut. The publisher must not learn the subscription's name.
 func TestUpstream_KeepTimeEnds(t *testing.T) {
-	for name, cut := range map[string]bool{"in a cut": true, "without a worker": false} {
+	for name, cut := range map[string]bool{"after a cut": true, "without a worker": false} {
 		t.Run(name, bubbles(func(t *testing.T) {
 			provider, shop, line := newProviderAndShop(t)
 			audit, counts := durableTill(provider, auditAll), provider
 			if cut {
 				line.Cut()
 				counts = shop
-			} else {
-				audit.Goodbye()
 			}
+			audit.Goodbye()
 			out := publishOn(shop.Connect("out"), "t/a")
 			out.send(false, addressedTo("")...)
+			if cut {
+				wait(700)
+				shop.Join(provider)
+			}
 			wait(290)
 			wantFrames(out.Peer, "disposition", 0)
 			wait(20)

@@ -110,8 +110,8 @@ func TestNamesThatAnAgentPassesOver(t *testing.T) {
 		{"read --type address --identity 2", 1, "", "sluice: 404 Not Found: No entity with identity=2\n"},
 
 		{"close 7", 1, "", "sluice: the router has no connection 7; it has closed, or belongs to another router\n"},
-		{"forget B", 1, "", `sluice: no router reports that B is lost; "sluice stat problems" lists lost routers` + "\n"},
-		{"forget old", 1, "", `sluice: no router reports that old is lost; "sluice stat problems" lists lost routers` + "\n"},
+		{"forget B", 1, "", `sluice: no router reports that B is lost or stopped; "sluice stat problems --all" lists such routers` + "\n"},
+		{"forget old", 1, "", `sluice: no router reports that old is lost or stopped; "sluice stat problems --all" lists such routers` + "\n"},
 		{"forget secret", 1, "", "sluice: 403 Forbidden\n"},
 		{"reattach", 1, "", noReattach},
 		{"reattach old", 1, "", noReattach},

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -110,6 +111,7 @@ type fakeRouter struct {
 	reloads   chan *config.Config
 	readiness func() string
 	lostJobs  int
+	flawless  atomic.Bool // reloads apply completely
 }
 
 func (f *fakeRouter) Run(ctx context.Context) error {
@@ -121,6 +123,9 @@ func (f *fakeRouter) Run(ctx context.Context) error {
 
 func (f *fakeRouter) Reload(c *config.Config) (router.Reloaded, error) {
 	f.reloads <- c
+	if f.flawless.Load() {
+		return router.Reloaded{}, nil
+	}
 	return router.Reloaded{Applied: []string{"the taste"}, Failed: []string{"the smell"}, Restart: []string{"the colour"}}, nil
 }
 
@@ -160,7 +165,10 @@ func runFake(t *testing.T, args ...string) (f *fakeRouter, log *syncBuffer, stat
 func runFakeWith(t *testing.T, readiness func() string, args ...string) (f *fakeRouter, log *syncBuffer, status chan int) {
 	t.Helper()
 	needUnix(t, "signals")
-	f = &fakeRouter{make(chan struct{}), make(chan struct{}), make(chan error, 1), make(chan *config.Config, 1), readiness, 0}
+	f = &fakeRouter{
+		started: make(chan struct{}), stopping: make(chan struct{}), end: make(chan error, 1), reloads: make(chan *config.Config, 1),
+		readiness: readiness,
+	}
 	old := assemble
 	t.Cleanup(func() { assemble = old })
 	assemble = func(*config.Config, *logging.Logs, *measure.Crash) (runcmd.Process, error) { return f, nil }

@@ -3,7 +3,10 @@ package main
 import (
 	"net"
 	"os"
+	"os/exec"
+	"regexp"
 	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -69,6 +72,43 @@ func TestServiceManagerHearsOfStates(t *testing.T) {
 
 	kill(t, syscall.SIGTERM)
 	want("STOPPING=1 STATUS=Shutting down; waiting for receivers to settle messages EXTEND_TIMEOUT_USEC=15000000")
+	<-f.stopping
+	f.end <- nil
+	<-status
+}
+
+// The unit's command for "systemctl reload" succeeds only if the router has applied the whole file.
+func TestUnitReportsTheResultOfAReload(t *testing.T) {
+	want := listenAsManager(t)
+	unit, err := os.ReadFile("../../deploy/sluice.service")
+	noError(t, err)
+	line := regexp.MustCompile(`(?m)^ExecReload=/bin/sh (-\w+) '(.*)'$`).FindStringSubmatch(strings.ReplaceAll(string(unit), "$$", "$"))
+	if line == nil {
+		t.Fatal("the unit does not reload with a shell command")
+	}
+	file := t.TempDir() + "/router.conf"
+	t.Setenv("SLUICE_RELOAD_RESULT", t.TempDir()+"/reload-result")
+	t.Setenv("MAINPID", strconv.Itoa(os.Getpid()))
+	const valid = "listener {\nhost: ::1\n}\n"
+	noError(t, os.WriteFile(file, []byte(valid), 0o600))
+	f, _, status := runFake(t, "-c", file)
+	want("READY=1 STATUS=Ready")
+	for _, c := range []struct {
+		text              string
+		applies, succeeds bool
+	}{{valid, true, true}, {valid, false, false}, {valid, true, true}, {"listener {\nhots: ::1\n}\n", true, false}} {
+		noError(t, os.WriteFile(file, []byte(c.text), 0o600))
+		f.flawless.Store(c.applies)
+		reload := exec.CommandContext(t.Context(), "/bin/sh", line[1], line[2])
+		noError(t, reload.Start())
+		if c.text == valid {
+			<-f.reloads
+		}
+		if err := reload.Wait(); (err == nil) != c.succeeds {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+	kill(t, syscall.SIGTERM)
 	<-f.stopping
 	f.end <- nil
 	<-status

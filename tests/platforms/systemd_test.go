@@ -84,6 +84,7 @@ func testReload(t *testing.T) {
 
 		# Only the router finds that a port is in use.
 		add listener 'host: 127.0.0.1' 'port: 22'
+		fails systemctl reload sluice
 		fails sluice reload
 		eventually logged 'not reloaded' -p err
 		property StatusText | grep 'reload failed'

@@ -102,6 +102,20 @@ func (m systemd) reloaded(ok bool) {
 	m.tell("READY=1", status)
 }
 
+// answerReload writes the result of a reload by SIGHUP to the file in SLUICE_RELOAD_RESULT, if that is set. The unit's ExecReload
+// waits for it, because systemd's notifications cannot make a reload fail.
+func answerReload(ok bool) error {
+	path := os.Getenv("SLUICE_RELOAD_RESULT")
+	if path == "" {
+		return nil
+	}
+	result := "failed\n"
+	if ok {
+		result = "reloaded\n"
+	}
+	return os.WriteFile(path, []byte(result), 0o600)
+}
+
 // stopping asks for as much time as the router may take.
 func (m systemd) stopping(deadline time.Duration) {
 	m.tell("STOPPING=1", "STATUS=Shutting down; waiting for receivers to settle messages",

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,8 +12,10 @@ import (
 
 	"sluice/cmd/internal/command/commandtest"
 	"sluice/router"
+	"sluice/router/access"
 	"sluice/router/control/config"
 	"sluice/router/control/enroll"
+	"sluice/router/control/policy"
 )
 
 // "mesh apply" describes the work queues, and warns if a site may send to one but not to its dead-letter address.
@@ -85,23 +88,24 @@ func TestMeshApplyChecksWorkQueues(t *testing.T) {
 
 // The policies that the project hands out must keep a confined site out of other people's shared subscriptions.
 func TestConfinedSitesShareNoSubscriptions(t *testing.T) {
-	for file, group := range map[string]string{"../internal/meshcmd/mesh.yaml": "confined", "../../deploy/examples/office-and-shops/mesh.yaml": "shops"} {
+	for _, file := range []string{"../internal/meshcmd/mesh.yaml", "../../deploy/examples/office-and-shops/mesh.yaml"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		policy := "policy: {enableVhostPolicy: true}\nvhost:" + strings.SplitAfter(string(text), "\nvhost:")[1]
-		policy, _, _ = strings.Cut(policy, "\nuser:")
-		c, problems := config.LoadText("policy.yaml", policy, config.Options{ID: "office"})
+		_, vhosts, _ := strings.Cut(string(text), "\nvhost:")
+		vhosts, _, _ = strings.Cut(vhosts, "\nuser:")
+		c, problems := config.LoadText("policy.yaml", "policy: {enableVhostPolicy: true}\nvhost:"+vhosts, config.Options{ID: "office"})
 		if c == nil {
 			t.Fatal(problems)
 		}
-		confined := false
-		for _, g := range c.Vhosts[0].Groups {
-			confined = confined || g.Name == group && !g.AllowSharedSubscriptions
+		rules, err := policy.NewRules(c.Policy, c.Vhosts)
+		if err != nil {
+			t.Fatal(err)
 		}
-		if !confined {
-			t.Errorf("%s: group %q may join shared subscriptions", file, group)
+		site, d := rules.Admit(policy.Caller{User: "north", Enrolled: true, Host: netip.MustParseAddr("192.0.2.1")})
+		if d.Refused != "" || site.Decide(access.Share, "").Err == nil {
+			t.Errorf("%s: the site is refused, or may join shared subscriptions: %+v", file, d)
 		}
 	}
 }

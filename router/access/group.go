@@ -20,6 +20,7 @@ var (
 	errTransaction = groupNeeds(coordinator + " in targets or targetPattern for transactions")
 	errDynamic     = groupNeeds("allowDynamicSource for a temporary address")
 	errAnonymous   = groupNeeds("allowAnonymousSender for a sender without an address")
+	errShared      = groupNeeds("allowSharedSubscriptions: yes for a shared subscription")
 	errPhase       = unauthorized("policy violation on target: the user may not set the message annotation x-opt-qd.phase")
 	errClose       = unauthorized("the user may not close connections; set allowAdminStatusUpdate: yes in the user's group")
 	errLinkRoute   = unauthorized("the user may not make link routes; set allowDynamicLinkRoutes: yes in the user's group")
@@ -29,8 +30,8 @@ func unauthorized(format string, args ...any) *amqp.Error {
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, format, args...)
 }
 
-// groupNeeds returns the refusal of a link without an address. The text names the missing setting, because client libraries
-// attach such links without the application asking for them.
+// groupNeeds returns the refusal of a link that needs more than its address. The text names the missing setting, because client
+// libraries attach some of these links without the application asking for them.
 func groupNeeds(setting string) *amqp.Error {
 	return unauthorized("link disallowed by local policy: the user's group needs %s", setting)
 }

@@ -36,7 +36,14 @@ func (r *Rights) checkEdgeID(id string) *amqp.Error {
 	if r.TenantVhost && id != r.User && !r.Sources.namesEdge(id) {
 		return unauthorized("user %.128q is in a tenant, so its edge router needs that name as its ID, or _edge/%.128s in the sources of its group", r.User, id)
 	}
-	if r.DynamicSource || r.forEdgeRouters() || r.asUser(r.Sources.MayReceive, "_edge/"+id) {
+	if r.asUser(r.Sources.MayReceive, "_edge/"+id) {
+		return nil
+	}
+	if isOwn := id == r.User || (r.Alias != "" && id == r.Alias); r.EdgeIDIsLogin && !isOwn {
+		return unauthorized("user %.128q may not receive the messages of edge router %.128q; "+
+			"use the login name as the router's ID, add _edge/%.128[2]s to the sources of its group, or set peerIds in the listener", r.User, id)
+	}
+	if r.DynamicSource || r.forEdgeRouters() {
 		return nil
 	}
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, "user %.128q may not receive the messages of edge router %.128q; add _edge/%.128[2]s to the sources of its group, or set allowDynamicSource: yes", r.User, id)

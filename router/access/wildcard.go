@@ -16,7 +16,7 @@ var anyWord = rand.Text()
 func (r *Rights) checkPattern(pattern string, shared bool) *amqp.Error {
 	switch {
 	case shared && r.NoSharedSubscriptions:
-		return amqp.Errorf(amqp.CondUnauthorizedAccess, "link disallowed by local policy: the user's group has allowSharedSubscriptions: no")
+		return errShared
 	case r.Sources == nil:
 		return errLink
 	}

@@ -31,7 +31,7 @@ func TestAzure(t *testing.T) {
 		t.Fatal("the stub does not listen")
 	}
 	nodes := []string{"$cbs", "orders", "hub"}
-	connector := fmt.Sprintf("connector {\n name: azure\n role: route-container\n host: 127.0.0.1\n port: %d\n}\n", port)
+	connector := fmt.Sprintf("connector {\n name: azure\n role: route-container\n host: 127.0.0.1\n port: %d\n connectionPerClient: yes\n}\n", port)
 	for _, p := range places() {
 		t.Run(p.name, func(t *testing.T) {
 			m := p.start(t, connector+routes(" connection: azure", nodes...), routes("", nodes...))

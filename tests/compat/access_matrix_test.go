@@ -175,9 +175,10 @@ func wantNode(c *cell) string {
 	return provided(c.v.release == nil || lists(c.who.sources, c.fullName()), wantFullName(c))
 }
 
-// The edge router of a tenant vhost has the ID of its user.
+// The edge router of a tenant vhost has the ID of its user. After 0.8, so has one whose sources are limited.
 func wantEdgeID(c *cell) string {
-	return provided(c.object == ownAddress || c.tenant() == "", c.fullName())
+	anyID := c.tenant() == "" && (c.v.release != nil || c.who.sources == "*")
+	return provided(c.object == ownAddress || anyID, c.fullName())
 }
 
 // fullName is the object's name outside the client's tenant.

@@ -10,6 +10,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
 	"sluice/amqp/frames"
+	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
@@ -202,4 +203,27 @@ func TestPerClient_Identity(t *testing.T) {
 		b.want(t, "clients cannot choose their identity", 0, 1, 1)
 		wantRoutedRefusal(path[1].DialEdge().Connect("older"), 0, "orders", "connectionPerClient", "replace any Qpid Dispatch router")
 	})
+}
+
+// A token gives its rights to a whole connection, so clients that share one may send tokens only if the connector says so.
+func TestPerClient_Tokens(t *testing.T) {
+	for _, c := range []config.Connector{{}, {ConnectionPerClient: true}, {SharedTokens: true}} {
+		synctest.Test(t, func(t *testing.T) {
+			everything, err := address.ParsePattern("#")
+			if err != nil {
+				t.Fatal(err)
+			}
+			r := bubble.New(t, bubble.Options{LinkRoutes: []config.LinkRoute{{Pattern: "#", Match: everything, Direction: "in", Connection: "b"}}})
+			c.Name, c.Role = "b", config.RoleRouteContainer
+			r.Serve(c, (&limitedBroker{sessions: 4}).serve)
+			time.Sleep(time.Second)
+			p := r.Connect("client")
+			if !c.ConnectionPerClient && !c.SharedTokens {
+				wantRoutedRefusal(p, 0, "$cbs", "would give its rights to them all", "connectionPerClient: yes")
+				return
+			}
+			p.Write(amqptest.Sending("tokens", 0, "$cbs"))
+			p.Until("the broker grants credit", "flow")
+		})
+	}
 }

@@ -242,7 +242,7 @@ func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Gr
 	}{
 		{g.AllowDynamicSource, "temporary addresses for replies"}, {g.AllowAnonymousSender, "senders without an address"}, {allows(widest, access.NameUser), "messages with the user-id of others"},
 		{g.AllowWaypointLinks, "waypoint links (they take messages from an address, and send them on)"}, {g.AllowFallbackLinks, "fallback links (they get messages that have no other receiver)"},
-		{g.AllowSharedSubscriptions, "shared subscriptions"}, {g.AllowTap && widest.Tenant == "", "taps"},
+		{allows(widest, access.Share), "shared subscriptions"}, {g.AllowTap && widest.Tenant == "", "taps"},
 		{routes, routesText},
 		{manages && allows(widest, access.CloseConnection), "closing the connections of others"},
 	} {

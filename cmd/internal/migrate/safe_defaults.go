@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"sluice/router/access"
 	"sluice/router/address"
@@ -25,8 +26,24 @@ var (
 		{both(when(admitsRemoteUsers), groups(managesByWildcard)),
 			"A wildcard in targets lets users on other hosts read through management, but not make changes.",
 			"If the group is for operators, add $management to its targets."},
+		{both(when(admitsRemoteEdges), groups(managesByName)),
+			"Edge routers on other hosts can only read through management, even if their targets name $management.",
+			"If the group is for edge routers whose clients must change this router, set allowManagementChanges: yes."},
+		{when(mayRefuseTokens),
+			"Clients that share a connection to a broker cannot send tokens to its $cbs.",
+			"If they need to, set connectionPerClient: yes in the broker's connector."},
 	}
 )
+
+// groupChanges are the differences from sluice 0.8 in features of user groups that Qpid Dispatch does not have.
+var groupChanges = []difference{
+	{confinedSharers,
+		"Edge routers, remote anonymous clients and users that the group does not list cannot join shared subscriptions.",
+		"If they need to, set allowSharedSubscriptions: yes in the group."},
+	{both(when(loginsNameGroups), groups(func(g *config.Group) bool { return !g.Claimable() && !strings.HasPrefix(g.Name, "$") })),
+		"A group that lists its users no longer admits others whose token or authentication service names it.",
+		"To admit both, move the listed users to a copy of the group with another name."},
+}
 
 // catchAll completes the advice to add a section for all addresses.
 const catchAll = ". If the file sets defaultDistribution, give that section the same distribution."
@@ -106,4 +123,44 @@ func usesMesh(c *config.Config, l *config.Listener) bool {
 func managesByWildcard(g *config.Group) bool {
 	targets, _ := access.NewNames(g.Targets, g.TargetPatterns) // the loader has reported errors
 	return !g.ManagementForAll && !g.ReadOnlyManagement && targets.MaySend(address.Management, "") && !targets.NamesManagement()
+}
+
+// managesByName reports whether a group that does not set allowManagementChanges names management in its targets.
+func managesByName(g *config.Group) bool {
+	targets, _ := access.NewNames(g.Targets, g.TargetPatterns) // the loader has reported errors
+	return !g.ManagementForAll && !g.ReadOnlyManagement && targets.NamesManagement()
+}
+
+func admitsRemoteEdges(c *config.Config) bool {
+	return slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return l.Role == config.RoleEdge && l.Reachable() })
+}
+
+// mayRefuseTokens reports whether a link route might lead $cbs to a connector that refuses it.
+func mayRefuseTokens(c *config.Config) bool {
+	return slices.ContainsFunc(c.LinkRoutes, func(l config.LinkRoute) bool {
+		var route address.Tree[bool]
+		route.Insert(l.Match, true)
+		_, matches := route.Match(address.CBS)
+		return matches && l.Direction == "in" && slices.ContainsFunc(c.Connectors, func(to config.Connector) bool {
+			return to.RefusesTokens() && (l.Connection == "" || l.Connection == to.Name)
+		})
+	})
+}
+
+// confinedSharers finds the groups that may have members who need allowSharedSubscriptions to be set. A configuration without
+// listeners is for the sites of a mesh.
+func confinedSharers(c *config.Config) []config.Position {
+	hasEdges := len(c.Listeners) == 0 || slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return l.Role == config.RoleEdge || l.AcceptEdges })
+	return groups(func(g *config.Group) bool {
+		sources, _ := access.NewNames(g.Sources, g.SourcePatterns) // the loader has reported errors
+		isOpen := g.Name == config.DefaultGroup || slices.Contains(g.Users, config.AnyUser) || slices.Contains(g.Users, policy.Anonymous)
+		return g.SharingOmitted && len(g.Sources) > 0 && !sources.Unrestricted() && (isOpen || hasEdges)
+	})(c)
+}
+
+// loginsNameGroups reports whether a login can name a user's groups. A configuration without listeners is for the sites of a mesh,
+// any of which may have such logins.
+func loginsNameGroups(c *config.Config) bool {
+	return len(c.Listeners) == 0 || slices.ContainsFunc(c.Providers, func(p config.OAuthProvider) bool { return p.GroupsClaim != "" }) ||
+		slices.ContainsFunc(c.AuthServices, func(s config.AuthService) bool { return s.UseGroups })
 }

@@ -106,7 +106,7 @@ func TestUpgradeReport(t *testing.T) {
 	const (
 		remote = "listener: {saslUsersFile: users, authenticatePeer: yes}\n"
 		group  = "policy: {enableVhostPolicy: yes}\nvhost: {hostname: v, groups: {g: {users: alice, remoteHosts: '*', %}}}\n"
-		tenant = "{hostname: %, tenant: yes, groups: {staff: {users: alice, remoteHosts: '*'}}}"
+		tenant = "{hostname: %, tenant: yes, groups: {staff: {remoteHosts: '*'}}}"
 	)
 	with := func(text, value string) string { return strings.Replace(text, "%", value, 1) }
 	for text, want := range map[string]string{

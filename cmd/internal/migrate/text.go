@@ -190,3 +190,20 @@ func appendSection(name, comment, attribute string) func(text, int) (int, []line
 		return at, []line{{}, {text: name + " {"}, {text: "    " + mark + comment}, {text: "    " + attribute}, {text: "}"}}
 	}
 }
+
+// replaceItem replaces the first item of a list that has the text old, at or after a line. It returns the line of that item, or 0 if
+// there is none.
+func (t text) replaceItem(from int, old, now string) int {
+	item := regexp.MustCompile(`[\s,"\[:](` + regexp.QuoteMeta(old) + `)(?:[\s,"\]}]|$)`)
+	for at := from - 1; at < len(t); at++ {
+		s := " " + t[at].text
+		if m := item.FindStringSubmatchIndex(s); m != nil && !strings.HasPrefix(strings.TrimSpace(s), "#") {
+			t[at].text = s[1:m[2]] + now + s[m[3]:]
+			return at + 1
+		}
+	}
+	return 0
+}
+
+// unchanged keeps a line, so that its edit adds only a comment.
+func unchanged(t text, at int) (int, []line) { return at + 1, []line{t[at]} }

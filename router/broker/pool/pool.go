@@ -21,6 +21,8 @@ type Dial func(ctx context.Context, client string, opened func(*containers.Conta
 type Pool struct {
 	// PerClient gives each client a dedicated connection.
 	PerClient bool
+	// RefusesTokens keeps clients from sending tokens to the broker's $cbs.
+	RefusesTokens bool
 	// UniqueIDs is set if the broker allows only one connection for each container-id. Overflow connections then use other
 	// container-ids than the primary.
 	UniqueIDs atomic.Bool

@@ -206,6 +206,10 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 			}
 		}
 	}
+	if d == In && q.Pool != nil && q.Pool.RefusesTokens && address.Trim(addressOf(&q.Forward, d)) == address.CBS {
+		a.Answer(nil, nil, errSharedTokens)
+		return
+	}
 	if refusal := t.nameLink(&q, c, to); refusal != nil {
 		a.Answer(nil, nil, refusal)
 		return
@@ -291,3 +295,6 @@ func readdress(a *frames.Attach, d Direction, text string) {
 		a.Source = &s
 	}
 }
+
+var errSharedTokens = amqp.Errorf(amqp.CondNotAllowed,
+	"clients share the router's connection to the broker, so a token sent to $cbs would give its rights to them all; set connectionPerClient: yes in the connector")

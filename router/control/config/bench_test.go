@@ -16,7 +16,7 @@ import (
 // scaled has sections for each type that can be repeated. Every @ becomes a number, and IP a loopback address.
 var scaled = []struct{ name, sections string }{
 	{"address", "address {;prefix: a@;}"},
-	{"linkRoute", "linkRoute {;prefix: a@/$cbs;direction: in;connection: c@;};connector {;name: c@;role: route-container;}"},
+	{"linkRoute", "linkRoute {;prefix: a@/$cbs;direction: in;connection: c@;};connector {;name: c@;connectionPerClient: no;role: route-container;}"},
 	{"autoLink", "autoLink {;address: a@;direction: in;containerId: c;}"},
 	{"exchange", "exchange {;name: x@;address: a@;}"},
 	{"binding", "binding {;exchangeName: x@;nextHopAddress: b;};exchange {;name: x@;address: a@;}"},

@@ -68,7 +68,7 @@ func (b *builder) warnReserved(l *LinkRoute) {
 }
 
 // checkSharedTokens warns of routes that put the tokens of several clients on one connection.
-// Routes are those with direction in; shared names the endpoints whose connections clients share.
+// Routes are those with direction in; shared names the endpoints whose connections carry the tokens of all clients.
 func (b *builder) checkSharedTokens(routes *address.Tree[*LinkRoute], shared map[string]bool) {
 	best, _ := routes.Match(address.CBS)
 	for i := range b.config.LinkRoutes {
@@ -80,6 +80,33 @@ func (b *builder) checkSharedTokens(routes *address.Tree[*LinkRoute], shared map
 		// A container-id can turn up on any connection.
 		if shared[l.Connection] || l.Connection == "" && len(shared) > 0 {
 			b.warn(l.Pos, "all clients share the rights of every token sent to $cbs, because they share a connection to the broker; use a connector with connectionPerClient: yes")
+		}
+	}
+}
+
+// RefusesTokens reports whether the connector keeps clients from sending tokens to its broker's $cbs. A token gives its rights
+// to a connection, and so to all clients that share it.
+func (c *Connector) RefusesTokens() bool {
+	return c.Role == RoleRouteContainer && !c.ConnectionPerClient && !c.SharedTokens
+}
+
+// checkRefusedTokens reports each connector that would refuse the links of a route for $cbs.
+func (b *builder) checkRefusedTokens() {
+	routes := map[string]*LinkRoute{} // by connection
+	for i := range b.config.LinkRoutes {
+		if l := &b.config.LinkRoutes[i]; l.Direction == "in" && l.Connection != "" && strings.Contains(l.Text(), address.CBS) {
+			routes[l.Connection] = l
+		}
+	}
+	for i := range b.config.Connectors {
+		c := &b.config.Connectors[i]
+		if l := routes[c.Name]; l != nil && c.RefusesTokens() {
+			b.refuseUnsafe(Problem{
+				Pos: c.Pos,
+				Text: fmt.Sprintf("the linkRoute %s leads to this connector, where all clients would share the rights of every token sent to $cbs; "+
+					"set connectionPerClient: yes, or connectionPerClient: no if this is intended", refer(c.Pos, l.Pos)),
+				Repair: &Repair{Pos: c.Pos, Add: "connectionPerClient: no", Why: "all clients share the rights of every token sent to $cbs"},
+			}, l.Pos)
 		}
 	}
 }

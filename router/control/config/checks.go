@@ -155,17 +155,17 @@ func (b *builder) checkRoutes() {
 	}
 	roles := make(map[string]Role) // by name
 	shared, any := make(map[string]bool), false
-	endpoint := func(name string, role Role, perClient bool) {
+	endpoint := func(name string, role Role, sharesTokens bool) {
 		roles[name], any = role, any || role == RoleRouteContainer
-		if role == RoleRouteContainer && !perClient {
+		if role == RoleRouteContainer && sharesTokens {
 			shared[name] = true
 		}
 	}
 	for _, l := range b.config.Listeners {
-		endpoint(l.Name, l.Role, false)
+		endpoint(l.Name, l.Role, true)
 	}
 	for _, c := range b.config.Connectors {
-		endpoint(c.Name, c.Role, c.ConnectionPerClient)
+		endpoint(c.Name, c.Role, c.SharedTokens)
 	}
 	check := func(pos Position, what, connection, containerID string) {
 		role, known := roles[connection]
@@ -189,6 +189,7 @@ func (b *builder) checkRoutes() {
 		}
 	}
 	b.checkSharedTokens(&send, shared)
+	b.checkRefusedTokens()
 	for i := range b.config.AutoLinks {
 		l := &b.config.AutoLinks[i]
 		check(l.Pos, "autoLink", l.Connection, l.ContainerID)

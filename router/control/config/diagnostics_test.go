@@ -20,7 +20,7 @@ func describeProblem(p Problem) string {
 		text += " [" + class.String() + "]"
 	}
 	if r := p.Repair; r != nil {
-		text += " [" + strings.TrimSpace(fmt.Sprintf("repair at %d:%d %s%s%s", r.Pos.Line, r.Pos.Column, r.Rename, r.Value, r.Why)) + "]"
+		text += " [" + strings.TrimSpace(fmt.Sprintf("repair at %d:%d %s", r.Pos.Line, r.Pos.Column, strings.TrimSpace(r.Rename+r.Value+" "+r.Why))) + "]"
 	}
 	return text
 }

@@ -114,13 +114,16 @@ func TestAReplacedListenerNeedsNoLogin(t *testing.T) {
 // earlier release has applied does not keep the site from starting.
 func TestUnsafeAccessRulesAtASite(t *testing.T) {
 	const (
-		on      = "policy: {enableVhostPolicy: yes}\n"
-		vhost   = "vhost: [{hostname: a}]\n"
-		tenant  = "vhost: [{hostname: %s, tenant: yes, groups: {staff: {users: %[1]s, remoteHosts: '*'}}}]\n"
-		tokens  = "oauthProvider: {name: p, issuer: 'https://idp', audiences: a, groupsClaim: groups}\nlistener: {host: localhost, oauthProvider: p}\n"
-		ignored = "enableVhostPolicy is not set"
-		shared  = `a login that names the group "staff"`
+		on       = "policy: {enableVhostPolicy: yes}\n"
+		vhost    = "vhost: [{hostname: a}]\n"
+		tenant   = "vhost: [{hostname: %s, tenant: yes, groups: {staff: {remoteHosts: '*'}}}]\n"
+		tokens   = "oauthProvider: {name: p, issuer: 'https://idp', audiences: a, groupsClaim: groups}\nlistener: {host: localhost, oauthProvider: p}\n"
+		oneLogin = "listener: [{port: 1, saslUsersFile: u}, {port: 2, saslUsersFile: u, role: inter-router}]"
+		broker   = "connector: {name: b, port: 1, role: route-container}"
+		ignored  = "enableVhostPolicy is not set"
+		shared   = `a login that names the group "staff"`
 	)
+	unsafe := strings.NewReplacer("SCHEME", "topic:/", "WILDCARD", "*") // in files that this release would not even publish
 	twoTenants := strings.Replace(fmt.Sprintf(tenant, "a")+fmt.Sprintf(tenant, "b"), "]\nvhost: [", ", ", 1)
 	for _, c := range []struct {
 		local, mesh, problem string
@@ -136,6 +139,10 @@ func TestUnsafeAccessRulesAtASite(t *testing.T) {
 		{local: tokens, mesh: on + twoTenants, problem: shared, tolerated: true},
 		{local: tokens + fmt.Sprintf(tenant, "a"), mesh: on + fmt.Sprintf(tenant, "b"), problem: shared, tolerated: true},
 		{local: tokens + twoTenants, mesh: on, problem: shared},
+		{mesh: on + "vhost: {hostname: a, groups: {g: {sources: 'SCHEME/a/*'}}}", problem: "allows all that", tolerated: true},
+		{mesh: "policy: {enableVhostPolicy: yes, enableVhostNamePatterns: yes}\nvhost: {hostname: WILDCARD.a, tenant: yes}", problem: "a vhost is one tenant", tolerated: true},
+		{local: oneLogin, mesh: on + vhost, problem: "can join the mesh as routers", tolerated: true},
+		{local: broker, mesh: "linkRoute: {prefix: $cbs, direction: in, connection: b}", problem: "would share the rights", tolerated: true},
 	} {
 		for _, checked := range []bool{false, true} {
 			site, problems := LoadText("site.yaml", "router: {id: rome, mode: interior}\nsslProfile: {name: m, meshDir: /none}\n"+c.local, Options{Elsewhere: true})
@@ -143,7 +150,7 @@ func TestUnsafeAccessRulesAtASite(t *testing.T) {
 				t.Fatal(problems)
 			}
 			d := new(enroll.Document)
-			d.Content, d.Checked = received(t, "m.yaml", c.mesh).Encode(), checked
+			d.Content, d.Checked = []byte(unsafe.Replace(string(received(t, "m.yaml", c.mesh).Encode()))), checked
 			m, err := DecodeMesh(d)
 			if err != nil {
 				t.Fatal(err)

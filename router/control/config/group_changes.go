@@ -39,6 +39,9 @@ func groupDifferences(a, b *Group) []string {
 	if a.DenyUserIDProxy != b.DenyUserIDProxy && a.AllowUserIDProxy == b.AllowUserIDProxy {
 		names = append(names, "allowUserIdProxy")
 	}
+	if a.SharingOmitted != b.SharingOmitted && a.AllowSharedSubscriptions == b.AllowSharedSubscriptions {
+		names = append(names, "allowSharedSubscriptions")
+	}
 	forPatterns := func(list, patterns string, was, is bool) {
 		if i := slices.Index(names, list); was != is || (is && i >= 0) {
 			names = append(slices.DeleteFunc(names, func(name string) bool { return name == list && was && is }), patterns)

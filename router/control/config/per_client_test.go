@@ -21,7 +21,7 @@ func TestConnectionPerClient(t *testing.T) {
 }
 
 func TestSharedTokens_Patterns(t *testing.T) {
-	const connectors = "connector {\nname: shared\nport: 1\nrole: route-container\n}\n" +
+	const connectors = "connector {\nname: shared\nport: 1\nrole: route-container\nconnectionPerClient: no\n}\n" +
 		"connector {\nname: own\nport: 2\nrole: route-container\nconnectionPerClient: yes\n}\n"
 	route := func(to, attributes string) string {
 		return "linkRoute {\ndirection: in\nconnection: " + to + "\n" + attributes + "\n}\n"

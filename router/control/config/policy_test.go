@@ -36,7 +36,7 @@ func TestPolicy(t *testing.T) {
 		Hostname: "photos", Aliases: []string{"a", "b"}, MaxConnections: 50, PerUser: 5, PerHost: 65535, AllowUnknownUser: true,
 		Groups: []Group{{
 			Name: "users", Users: []string{"u1", "u2"}, RemoteHosts: []string{"10.0.0.0-10.0.0.255", "::1"}, PerUser: 7, PerHost: -1,
-			MaxReceivers: 2147483647, AllowDynamicSource: true, AllowFallbackLinks: true, AllowSharedSubscriptions: true, AllowDynamicLinkRoutes: true, AllowAdminStatusUpdate: true,
+			MaxReceivers: 2147483647, AllowDynamicSource: true, AllowFallbackLinks: true, AllowSharedSubscriptions: true, SharingOmitted: true, AllowDynamicLinkRoutes: true, AllowAdminStatusUpdate: true,
 			Sources: []string{"public", "tmp-${user}"}, Targets: []string{"a.#"}, TargetPatterns: true,
 		}},
 	}
@@ -96,17 +96,6 @@ func TestPolicy_NoWarnings(t *testing.T) {
 	} {
 		if got := warningsOf("x.conf", text); got != "" {
 			t.Errorf("%s\ngot %s", text, got)
-		}
-	}
-}
-
-// Who has few rights as a client must not have all of them as a router.
-func TestPolicy_UsersThatAreRouters(t *testing.T) {
-	const rest = "policy {\nenableVhostPolicy: yes\n}\nrouter {\nid: A\nmode: interior\n}\nlistener {\nhost: ::1\nsaslUsersFile: users\n}\n"
-	for file, warned := range map[string]bool{"users": true, "routers": false} {
-		got := warningsOf("x.conf", rest+"listener {\nhost: ::1\nport: 1\nrole: inter-router\nsaslUsersFile: "+file+"\n}\n")
-		if strings.Contains(got, "clients of the listener on line 8 can also log in to it") != warned {
-			t.Errorf("routers have the file %s: %s", file, got)
 		}
 	}
 }

@@ -23,11 +23,21 @@ func nativePattern(item string) (pattern, why string) {
 	return item, ""
 }
 
-const hiddenPrefix = "%s allows all that %s does, because the scheme and host of an address do not count; write it without the scheme and its slashes"
-
 // hidesPrefix reports whether an item such as topic://sensors/# begins with a wildcard once its scheme and host are dropped.
 func hidesPrefix(item string) bool {
 	return strings.Contains(item, "//") && strings.IndexAny(address.Trim(item), "*#") == 0 && strings.IndexAny(item, "*#") > 0
+}
+
+// refuseHiddenPrefix reports an item that allows far more than it seems to. The repair keeps the slash, because a bare wildcard
+// would also allow $management.
+func (b *builder) refuseHiddenPrefix(pos Position, item string) {
+	meaning := address.Trim(item)
+	b.refuseUnsafe(Problem{
+		Pos: pos,
+		Text: fmt.Sprintf("%s allows all that %s does, because the scheme and host of an address do not count; "+
+			"write it without the scheme and its slashes, or separate its words with dots", quoted(item), quoted(meaning)),
+		Repair: &Repair{Pos: pos, Item: item, Value: "/" + meaning, Why: "the group may use all that " + quoted(meaning) + " matches"},
+	}, pos)
 }
 
 // checkNameWildcards warns of an item of sources or targets that is written as a pattern. The router does not treat it as a
@@ -36,7 +46,7 @@ func (b *builder) checkNameWildcards(pos Position, names, item string) {
 	pattern, why := nativePattern(item)
 	switch {
 	case address.Trim(item) == "*" && hidesPrefix(item):
-		b.warn(pos, hiddenPrefix, quoted(item), quoted("*"))
+		b.refuseHiddenPrefix(pos, item)
 	case why != "", slices.Contains(strings.FieldsFunc(item, isSeparator), address.AnyTokens):
 		b.warn(pos, "%s is not a pattern, because the only wildcard in %s is a * at the end; %s",
 			quoted(item), names, wildcardAdvice(names, pattern))
@@ -51,7 +61,7 @@ func (b *builder) checkPatternWildcards(pos Position, names, item string) {
 	partial := func(word string) bool { return word != address.AnyToken && strings.Contains(word, address.AnyToken) }
 	switch pattern, why := nativePattern(item); {
 	case hidesPrefix(item):
-		b.warn(pos, hiddenPrefix, quoted(item), quoted(address.Trim(item)))
+		b.refuseHiddenPrefix(pos, item)
 	case why != "":
 		b.warn(pos, "in %s, %s; write %q", quoted(item), why, pattern)
 	case slices.ContainsFunc(strings.FieldsFunc(item, isSeparator), partial):

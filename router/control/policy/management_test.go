@@ -15,12 +15,15 @@ func TestWhoMayChangeTheRouter(t *testing.T) {
 		mesh      = "with the credentials of a mesh;"
 		forbidden = "because the user's group has allowManagementChanges: no"
 	)
-	targets := func(items ...string) *config.Group { return &config.Group{Targets: items} }
-	patterns := func(items ...string) *config.Group { return &config.Group{Targets: items, TargetPatterns: true} }
+	targets := func(items ...string) *config.Group { return &config.Group{Targets: items, AllowDynamicSource: true} }
+	patterns := func(items ...string) *config.Group {
+		return &config.Group{Targets: items, TargetPatterns: true, AllowDynamicSource: true}
+	}
 	granted := func(items ...string) Caller { return Caller{User: "a", Grant: access.NewGrant(nil, items)} }
 	yes := &config.Group{Targets: []string{"*"}, ManagementForAll: true}
 	no := &config.Group{Targets: []string{"$management"}, ReadOnlyManagement: true}
 	user, nobody, site := Caller{User: "a"}, Caller{User: Anonymous}, Caller{User: "a", Enrolled: true}
+	edge := user.At(&config.Listener{Role: config.RoleEdge})
 	for name, c := range map[string]struct {
 		caller Caller
 		group  *config.Group // nil for no policy
@@ -49,6 +52,10 @@ func TestWhoMayChangeTheRouter(t *testing.T) {
 		"grant replaces the name":     {granted("*"), targets("$management"), remote},
 		"grant replaces the wildcard": {granted("$management"), targets("*"), ""},
 		"grant yields to patterns":    {granted("$management"), patterns("#"), remote},
+		"named for an edge router":    {edge, targets("$management"), "for edge routers;"},
+		"named for a scraper":         {user, &config.Group{Targets: []string{"$management"}}, "for a group that cannot receive replies;"},
+		"named, with a reply address": {user, &config.Group{Targets: []string{"$management"}, Sources: []string{"replies"}}, ""},
+		"allowed for an edge router":  {edge, yes, ""},
 		"allowed":                     {user, yes, ""},
 		"allowed for anonymous":       {nobody, yes, ""},
 		"allowed for a site":          {site, yes, ""},

@@ -206,6 +206,7 @@ func (s *Store) AccessRules() *config.Config {
 	return &config.Config{
 		Policy: file.Policy, PolicyOmitted: file.PolicyOmitted, Listeners: s.Listeners.Values(), Vhosts: s.Vhosts.Values(),
 		Providers: s.Providers.Values(), AuthServices: s.AuthServices.Values(), SSLProfiles: s.SSLProfiles.Values(),
+		LinkRoutes: s.LinkRoutes.Values(),
 	}
 }
 

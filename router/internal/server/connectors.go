@@ -91,7 +91,7 @@ func (s *Server) newConnector(tx *store.Tx, step store.Step[config.Connector]) (
 	p := profile(tx, cfg.SSLProfile)
 	c := &connector{cfg: cfg, profile: p}
 	c.Name, c.Sockets, c.Network, c.Log = cfg.Name, s.Sockets, cfg.Network(), s.logs.Logger(logging.ConnMgr)
-	c.pool.PerClient = cfg.ConnectionPerClient
+	c.pool.PerClient, c.pool.RefusesTokens = cfg.ConnectionPerClient, cfg.RefusesTokens()
 	c.pool.Start = s.Tasks.Go
 	c.Listeners = func() []net.Addr { return s.Addrs(false) }
 	c.Place = listen.Place{Scheme: "amqp", Host: cfg.Host, Address: cfg.Address()}

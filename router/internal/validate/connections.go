@@ -16,7 +16,7 @@ func (c checker) checkListener(tx *store.Tx, l *config.Listener) error {
 	if l.OpenByOmission() {
 		return fmt.Errorf("anyone who can reach %s could connect without a login; set AuthenticatePeer, or AllowInsecure if this is intended", l.Address())
 	}
-	if err := c.checkSharedGroups(tx, func(after *config.Config) { after.Listeners = values(c.store.Listeners.Result(tx)) }); err != nil {
+	if err := c.checkAccess(tx, func(after *config.Config) { after.Listeners = values(c.store.Listeners.Result(tx)) }); err != nil {
 		return err
 	}
 	if l.HandshakeTimeout < 0 {

@@ -51,6 +51,13 @@ func LinkRoute(l *config.LinkRoute) error {
 	return errors.Join(checkMatch(l.Match, l.Prefix, l.Pattern), checkChoice("Direction", l.Direction, "in", "out"))
 }
 
+func (c checker) checkLinkRoute(tx *store.Tx, l *config.LinkRoute) error {
+	if err := LinkRoute(l); err != nil {
+		return err
+	}
+	return c.checkAccess(tx, func(after *config.Config) { after.LinkRoutes = []config.LinkRoute{*l} })
+}
+
 func checkAutoLink(_ *store.Tx, l *config.AutoLink) error {
 	if l.Filters != "" && l.FilterMap() == nil {
 		return fmt.Errorf("the Filters must be a JSON object, but are %q", l.Filters)

@@ -86,28 +86,25 @@ func (c checker) checkVhost(tx *store.Tx, v *config.Vhost) error {
 			return fmt.Errorf("group %q %w", g.Name, err)
 		}
 	}
-	return c.checkSharedGroups(tx, func(after *config.Config) { after.Vhosts = values(c.store.Vhosts.Result(tx)) })
+	return c.checkAccess(tx, func(after *config.Config) { after.Vhosts = values(c.store.Vhosts.Result(tx)) })
 }
 
-// checkSharedGroups refuses a management request after which a group of a login would open two tenants. The loader checks
-// that for files. A mesh configuration of an earlier release may already have such groups, so only new ones count.
+// checkAccess refuses a management request after which users could get around the policy. The loader checks that for files.
+// A mesh configuration of an earlier release may already have such errors, so only new ones count.
 // The function change makes the request's change in a copy of the running rules.
-func (c checker) checkSharedGroups(tx *store.Tx, change func(*config.Config)) error {
-	if tx.File != nil {
+func (c checker) checkAccess(tx *store.Tx, change func(*config.Config)) error {
+	if tx.File != nil || !c.policy(tx).Enabled {
 		return nil
 	}
 	before := c.store.AccessRules()
-	if len(before.Providers)+len(before.AuthServices) == 0 { // no login names groups
-		return nil
-	}
 	after := *before
 	change(&after)
-	shared := after.SharedGroups()
-	if len(shared) == 0 {
+	found := after.UnsafeAccess()
+	if len(found) == 0 {
 		return nil
 	}
-	known := before.SharedGroups()
-	for _, p := range shared {
+	known := before.UnsafeAccess()
+	for _, p := range found {
 		if !slices.ContainsFunc(known, func(old config.Problem) bool { return old.Text == p.Text }) {
 			return errors.New(p.Text)
 		}

@@ -42,7 +42,7 @@ func Entities(s *store.Store, mode config.Mode) {
 	s.Exchanges.Validate = checkExchange
 	s.Bindings.Validate = checkBinding
 	s.Vhosts.Validate = c.checkVhost
-	s.LinkRoutes.Validate = func(_ *store.Tx, l *config.LinkRoute) error { return LinkRoute(l) }
+	s.LinkRoutes.Validate = c.checkLinkRoute
 	s.Listeners.Validate = c.checkListener
 	s.Connectors.Validate = c.checkConnector
 }

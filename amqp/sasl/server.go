@@ -68,8 +68,6 @@ func (r Reply) Done() bool { return r.Outcome != nil }
 type Server struct {
 	// Needs is what a client lacks to whom there is nothing to offer, for the log: "a client certificate". Empty if that is not known.
 	Needs string
-	// Withheld says why some mechanisms are not offered to this client, and how to change that, for the log. It may be empty.
-	Withheld string
 
 	find   func(context.Context) Step // nil if mechs are known from the beginning
 	mechs  []ServerMechanism
@@ -104,16 +102,6 @@ func (s *Server) Mechanisms() []amqp.Symbol {
 
 // Offers says which mechanisms are offered, for the log.
 func (s *Server) Offers() string {
-	switch {
-	case s.Withheld == "":
-		return s.offered()
-	case len(s.mechs) == 0 && s.find == nil:
-		return s.Withheld
-	}
-	return s.offered() + "; " + s.Withheld
-}
-
-func (s *Server) offered() string {
 	switch {
 	case s.find != nil && s.mechs == nil:
 		return "check which ones the authentication service of the listener (authServicePlugin) offers"

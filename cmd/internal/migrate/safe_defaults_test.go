@@ -41,9 +41,8 @@ func TestFormerDefaultsAreWrittenOut(t *testing.T) {
 		"listener: {http: yes, websockets: no}":                                  nil,
 		"listener: {sslProfile: s, requireSsl: yes, saslMechanisms: EXTERNAL}":   nil,
 		"listener: [{port: 1}, {port: 2, http: yes}]":                            {login, login},
-		"listener: {http: yes, websockets: no, saslUsersFile: users}":            {login, tls},
-		"listener: {saslUsersFile: users}":                                       {login, tls},
-		"listener: {saslUsersFile: users, authenticatePeer: yes}":                {tls},
+		"listener: {http: yes, websockets: no, saslUsersFile: users}":            {login},
+		"listener: {saslUsersFile: users}":                                       {login},
 		"listener: {sslProfile: s, saslMechanisms: EXTERNAL}":                    {tls, login},
 		"listener: {sslProfile: s, saslUsersFile: users, authenticatePeer: yes}": {tls},
 		"vhost: {hostname: a}":                                                   {policy},
@@ -60,7 +59,7 @@ func TestFormerDefaultsAreWrittenOut(t *testing.T) {
 			}
 		}
 		for _, l := range c.Listeners {
-			if l.AuthenticatePeer != strings.Contains(text, "authenticatePeer: yes") || l.RequireSSL != strings.Contains(text, "requireSsl: yes") || l.ProtectsSecrets {
+			if l.AuthenticatePeer != strings.Contains(text, "authenticatePeer: yes") || l.RequireSSL != strings.Contains(text, "requireSsl: yes") {
 				t.Errorf("%s behaves differently:\n%s", text, p.Text)
 			}
 		}

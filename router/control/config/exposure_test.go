@@ -56,37 +56,13 @@ func TestNetworkDefaults(t *testing.T) {
 	}
 }
 
-func TestSecretsNeedTLS(t *testing.T) {
-	for attributes, want := range map[string]struct {
-		withheld bool
-		warning  string
-	}{
-		"":                               {true, ""},
-		"authenticatePeer: yes":          {true, ""},
-		"authenticatePeer: no":           {true, "IS OPEN TO EVERYONE"},
-		"http: yes":                      {true, "browsers and scrapers on other machines cannot log in"},
-		"oauthProvider: p":               {true, "cannot log in with a token without TLS"},
-		"sslProfile: s":                  {},
-		"sslProfile: s, requireSsl: no":  {},
-		"requireSsl: no":                 {},
-		"saslMechanisms: PLAIN":          {},
-		"allowInsecure: yes":             {},
-		"host: localhost":                {},
-		"saslMechanisms: SCRAM-SHA-256 ": {},
+func TestPasswordsWithoutTLSCauseAWarning(t *testing.T) {
+	for attributes, warns := range map[string]bool{
+		"": true, "sslProfile: s": false, "authenticatePeer: yes": false, "saslMechanisms: SCRAM-SHA-256": false, "host: localhost": false,
 	} {
-		c := loadElsewhere(t, "sslProfile: {name: s, certFile: c}\noauthProvider: {name: p, issuer: 'https://idp', audiences: a}\n"+
-			"listener: {saslUsersFile: u, "+attributes+"}")
-		l := &c.Listeners[0]
-		for _, mechanism := range []string{"PLAIN", "LOGIN", "OAUTHBEARER", "XOAUTH2"} {
-			if l.Withholds(mechanism) != want.withheld {
-				t.Errorf("%s: want %s withheld %v", attributes, mechanism, want.withheld)
-			}
-		}
-		if l.Withholds("SCRAM-SHA-256") {
-			t.Errorf("%s: SCRAM is withheld", attributes)
-		}
-		if got := c.Warnings.Error(); !strings.Contains(got, want.warning) || (want.warning == "" && strings.Contains(got, "TLS")) {
-			t.Errorf("%s: got the warnings %q, want %q", attributes, got, want.warning)
+		c := loadElsewhere(t, "sslProfile: {name: s, certFile: c}\nlistener: {saslUsersFile: u, "+attributes+"}")
+		if got := c.Warnings.Error(); strings.Contains(got, "passwords without encryption") != warns {
+			t.Errorf("%s: %s", attributes, got)
 		}
 	}
 }

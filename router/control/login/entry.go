@@ -178,8 +178,6 @@ func (r *Record) checkSecurity(l *config.Listener) *amqp.Error {
 	switch {
 	case !e.TLS && (l.RequireSSL || l.RequireEncrypted):
 		return errNeedsTLS
-	case !e.TLS && l.Withholds(e.Mechanism) && IsRemote(r.Caller.Host, e.At.Addr()):
-		return errNeedsTLS
 	case e.Proof == "" && l.AuthenticatePeer:
 		return errNeedsLogin
 	case e.TLS && len(r.Certificates) == 0 && l.SSLProfile != "" && l.ClientAuth() == tls.RequireAndVerifyClientCert:

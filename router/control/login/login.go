@@ -3,7 +3,6 @@ package login
 import (
 	"crypto/tls"
 	"net/netip"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -26,7 +25,6 @@ type Login struct {
 	Listener *config.Listener
 	Methods  []Method
 	From     netip.Addr
-	Remote   bool                 // see IsRemote
 	TLS      *tls.ConnectionState // nil for none
 	Began    time.Time
 
@@ -54,25 +52,12 @@ func (l *Login) SASL() *sasl.Server {
 	for _, m := range l.Methods {
 		mechs = m.offer(l, mechs)
 	}
-	s := sasl.NewServer(slices.DeleteFunc(mechs, func(m sasl.ServerMechanism) bool { return l.withholds(m.Name()) })...)
 	if l.visit != nil {
-		s = l.visit.Server()
+		return l.visit.Server()
 	}
+	s := sasl.NewServer(mechs...)
 	s.Needs = l.needs
-	if l.withholds(sasl.MechanismPlain) {
-		s.Withheld = "PLAIN and tokens need TLS: " + config.ClearTextRemedy
-	}
 	return s
-}
-
-// IsRemote reports whether a connection from an address to the router's address at crosses a network. A peer without an address
-// is in this process.
-func IsRemote(from, at netip.Addr) bool {
-	return from.IsValid() && !from.IsLoopback() && from.Unmap().WithZone("") != at.Unmap().WithZone("")
-}
-
-func (l *Login) withholds(mechanism string) bool {
-	return l.Remote && l.Listener.Withholds(mechanism)
 }
 
 // Granted returns the groups and addresses that an identity provider or authentication service has granted to the user.

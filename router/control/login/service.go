@@ -53,8 +53,7 @@ func NewService(cfg config.AuthService, p *tlsprofile.Profile, sockets listen.So
 // a failure before its handshake times out.
 func (s Service) offer(l *Login, _ []sasl.ServerMechanism) []sasl.ServerMechanism {
 	timeout := cmp.Or(l.Listener.HandshakeTimeout, driver.DefaultHandshakeTimeout)
-	allows := func(mechanism string) bool { return l.Listener.Allows(mechanism) && !l.withholds(mechanism) }
-	v := auth.Visitor{From: l.From, Until: l.Began.Add(timeout / 5 * 4), Allows: allows, Otherwise: l.Listener.SASLMechanisms}
+	v := auth.Visitor{From: l.From, Until: l.Began.Add(timeout / 5 * 4), Allows: l.Listener.Allows, Otherwise: l.Listener.SASLMechanisms}
 	if v.Otherwise == nil {
 		v.Otherwise = slices.Clone(sasl.ScramMechanisms)
 		if l.TLS != nil { // the service may not want passwords in the clear

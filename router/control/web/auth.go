@@ -11,15 +11,6 @@ type Auth struct {
 	// Verify checks the password of a user who asks from that address; nil where there
 	// are no users. An error means that it could not be checked now.
 	Verify func(ctx context.Context, from, user, password string) (bool, error)
-	// Refusal returns why the sender of a request may not send a password, or "". It may be nil.
-	Refusal func(*http.Request) string
-}
-
-func (a *Auth) refusal(r *http.Request) string {
-	if a.Refusal == nil {
-		return ""
-	}
-	return a.Refusal(r)
 }
 
 // guard lets those through to h who have shown who they are.
@@ -34,10 +25,6 @@ func (a *Auth) guard(h http.Handler) http.Handler {
 		}
 		if a.Verify == nil {
 			plain(w, http.StatusForbidden, "log in with a client certificate")
-			return
-		}
-		if why := a.refusal(r); why != "" { // without a challenge, so that a browser does not ask for the password
-			plain(w, http.StatusForbidden, why)
 			return
 		}
 		user, password, given := r.BasicAuth()

@@ -125,7 +125,6 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 	cfg.AutoFrameSize = l.cfg.ChoosesFrameSize()
 	c := &connection{via: l.cfg.Name, listener: l.Name, cost: l.cfg.Cost, extra: l.cfg.OpenProperties, others: l.cfg.FailoverURLs, tokens: l.tokens}
 	c.login = login.Login{Listener: l.cfg, Methods: l.methods, From: auth.Source(peer.Conn.RemoteAddr().String()), TLS: peer.TLS, Began: time.Now()}
-	c.login.Remote = isRemote(peer.Conn)
 	cfg.SASLServer = c.login.SASL
 	cfg.RequireSASL = l.cfg.AuthenticatePeer
 	cfg.NeedsReconnect = l.cfg.ClientRecovery == "reconnect"

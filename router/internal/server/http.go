@@ -10,12 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"sluice/amqp/sasl"
 	"sluice/amqp/transport"
 	"sluice/router/access"
 	"sluice/router/address"
 	"sluice/router/control/auth"
-	"sluice/router/control/config"
 	"sluice/router/control/login"
 	"sluice/router/control/measure"
 	"sluice/router/control/policy"
@@ -81,12 +79,7 @@ func (l *listener) auth() *web.Auth {
 	if !l.cfg.AuthenticatePeer {
 		return nil
 	}
-	a := &web.Auth{Refusal: func(r *http.Request) string {
-		if l.cfg.Withholds(sasl.MechanismPlain) && isRemote(web.Conn(r)) {
-			return "a login from another machine needs TLS; " + config.ClearTextRemedy
-		}
-		return ""
-	}}
+	a := new(web.Auth)
 	if l.cfg.TakesPasswords() {
 		a.Verify = func(ctx context.Context, from, user, password string) (bool, error) {
 			ctx, cancel := context.WithTimeout(ctx, l.Handshake)

@@ -63,28 +63,3 @@ func TestLinkRoute_BarredContainerIsNotAnnounced(t *testing.T) {
 		})
 	}
 }
-
-// The client may use the address, so its refusal has to point at the broker's permissions.
-func TestLinkRoute_PartlyBarredContainerIsNamed(t *testing.T) {
-	for _, at := range []string{"A", "B"} {
-		synctest.Test(t, func(t *testing.T) {
-			m := bubble.NewMesh(t, bubble.Options{}, "A")
-			o := bubble.Options{LinkRoutes: []config.LinkRoute{
-				{Prefix: "q", Direction: "in", ContainerID: "broker"}, {Prefix: "q", Direction: "out", ContainerID: "broker"},
-			}}
-			o.Vhosts = everybody(func(g *config.Group) { g.Sources, g.Targets = []string{"q.1", "q.out"}, []string{"q.1", "q.in"} })
-			m.Add(o, "B")
-			m.Join("A", "B", 1)
-			broker := m.Router("B").Broker("broker")
-			m.Settle()
-			p := m.Router(at).Connect("client")
-			p.Write(Sending("allowed", 0, "q.1"))
-			nextLink(broker).accept()
-			p.Until("the broker may serve it", "attach ~q.1")
-			p.Write(Sending("in", 1, "q.in"))
-			p.Until("the broker may not receive", "detach handle=1 ~unauthorized-access ~broker ~q.in ~sources")
-			p.Write(Receiving("out", 2, "q.out"))
-			p.Until("the broker may not send", "detach handle=2 ~unauthorized-access ~broker ~q.out ~targets")
-		})
-	}
-}

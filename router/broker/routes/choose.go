@@ -71,18 +71,12 @@ func (t *Table) choose(c *Client, a Attach, d Direction, text string) (to destin
 // byPreference returns the destinations of a pattern. A later list is used only if no earlier one can be.
 func (p *place) byPreference() [2][]destination { return [...][]destination{p.here, p.there} }
 
-// authorize refuses a container whose policy does not let it serve the address. The client hears the refusal, so it must
-// not read as if the client lacked a permission.
+// authorize refuses a container whose policy does not let it serve the address.
 func (d destination) authorize(dir Direction, text string) *amqp.Error {
-	if d.access == nil || d.access.Authorize(dir == Out, text) == nil {
+	if d.access == nil {
 		return nil
 	}
-	attribute := "sources"
-	if dir == Out {
-		attribute = "targets"
-	}
-	return amqp.Errorf(amqp.CondUnauthorizedAccess, "the broker of the link route may not use %.256q; add the address to the %s "+
-		"of the broker's user group, or narrow the link route to the addresses that this broker serves", text, attribute)
+	return d.access.Authorize(dir == Out, text)
 }
 
 // alongside returns a destination of p that is at the same broker or next hop as the coordinator of the session s, and

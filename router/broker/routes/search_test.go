@@ -121,8 +121,7 @@ func TestLinksThatReachNoBroker(t *testing.T) {
 	noRoute := func(text string) string {
 		return fmt.Sprintf("%s: %s", qd.CondNoRoute, qd.NoRoute("no broker is connected for the link route to %q", text).Description)
 	}
-	const denied = `amqp:unauthorized-access: the broker of the link route may not use "barred/x"; add the address to the targets ` +
-		"of the broker's user group, or narrow the link route to the addresses that this broker serves"
+	const denied = "amqp:unauthorized-access: denied by the policy"
 	for name, c := range map[string]struct {
 		beyond  Beyond
 		router  bool

@@ -45,9 +45,11 @@ func (a *Address) belongsToTenant(router FailedJobs) bool {
 	if router.OfTenant(a.queueName(), setting, nil) {
 		current |= tenancyOfTenant
 	}
-	a.mu.Lock()
-	a.tenancy = current
-	a.release()
+	la = a.lock()
+	if la.DeadLetter == setting {
+		la.tenancy = current
+	}
+	la.release()
 	return current&tenancyOfTenant != 0
 }
 

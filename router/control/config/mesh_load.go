@@ -60,6 +60,22 @@ func LoadWithMesh(paths []string, opts Options) (*Config, Problems) {
 	return c.WithMesh(mesh)
 }
 
+// CheckMeshFile checks a file as "sluice mesh apply" would, but without its passwords and sites. The results are like those of
+// Load, but the Config describes no router. If the file need not be a mesh configuration, isMesh is false and nothing is checked.
+func CheckMeshFile(path string) (c *Config, problems Problems, isMesh bool) {
+	l := &meshLoader{reporter: &reporter{confByAnyName: true}, rulesOnly: true}
+	sections := readFile(path, l.reporter)
+	if !onlyForMesh(sections) {
+		return nil, nil, false
+	}
+	m, _, problems := l.load(path, sections)
+	if m == nil {
+		return nil, problems, true
+	}
+	l.built.Warnings = problems
+	return l.built, nil, true
+}
+
 // loadMeshAlone returns a configuration that has only the sections of a mesh configuration. It reads no passwords.
 func loadMeshAlone(path string, sections []section, r *reporter) (*Config, Problems) {
 	m, _, problems := (&meshLoader{reporter: r, rulesOnly: true, complete: true}).load(path, sections)
@@ -90,6 +106,7 @@ type meshLoader struct {
 	users    []MeshUser
 	ordinary []section
 	sections []meshSection
+	built    *Config // from the ordinary sections
 
 	passwordAt map[Position]bool
 	rulesOnly  bool // the result will not be published, so passwords are not resolved and sites are not checked
@@ -115,6 +132,7 @@ func (l *meshLoader) load(path string, sections []section) (*Mesh, []MeshUser, P
 	if c == nil {
 		return nil, nil, problems
 	}
+	l.built = c
 	// Warnings without a position concern the router as a whole, which this file does not describe.
 	warnings := slices.DeleteFunc(c.Warnings, func(p Problem) bool { return p.Pos.File == "" })
 	return &Mesh{content: meshContent{filepath.Base(path), l.sections}}, l.users, warnings

@@ -173,19 +173,39 @@ func TestRequestsFromOtherRoutersAreCounted(t *testing.T) {
 	})
 }
 
-// Between the last failed request to an edge router and the problem lost-router, there is no moment at which all seems well.
-func TestNoAllClearWhileAFrozenEdgeRouterTimesOut(t *testing.T) {
-	inMesh(t, false, func(s *shellSession) {
-		s.do("freeze E")
-		var got string
-		for begun := time.Now(); time.Since(begun) < 40*time.Second; s.do("sleep 200ms") {
-			got = s.do("sluice stat problems --all --timeout 100ms")
-			if strings.Contains(got, "no problems found") {
-				t.Fatalf("after %v:\n%s", time.Since(begun), got)
-			}
-		}
-		if !strings.Contains(got, "Router E is lost") {
-			t.Errorf("the edge router has not timed out:\n%s", got)
-		}
-	})
+// Between the moment when a router is out of reach and the problem lost-router, there is none at which all seems well.
+func TestNoAllClearBeforeARouterIsLost(t *testing.T) {
+	for name, row := range map[string]struct {
+		router string
+		fault  func(*shellSession)
+	}{
+		"an edge router with two uplinks freezes": {"E", func(s *shellSession) {
+			s.mesh.Router("E").Join(s.mesh.Router("B"))
+			s.do("sleep 7s")
+			s.do("freeze E")
+		}},
+		"the only path to a router stops": {"C", func(s *shellSession) {
+			s.mesh.Add(s.options, "C")
+			s.mesh.Join("B", "C", 1)
+			s.mesh.Settle()
+			s.do("stop B")
+			s.mesh.Router("B").Ended()
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inMesh(t, false, func(s *shellSession) {
+				row.fault(s)
+				var got string
+				for begun := time.Now(); time.Since(begun) < 40*time.Second; s.do("sleep 200ms") {
+					got = s.do("sluice stat problems --all --timeout 100ms")
+					if strings.Contains(got, "no problems found") {
+						t.Fatalf("after %v:\n%s", time.Since(begun), got)
+					}
+				}
+				if !strings.Contains(got, "Router "+row.router+" is lost") {
+					t.Errorf("the router is not reported as lost:\n%s", got)
+				}
+			})
+		})
+	}
 }

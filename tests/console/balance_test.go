@@ -49,13 +49,13 @@ func TestWhereMessagesWent(t *testing.T) {
 
 	const culprit = "rejected by payments-worker: app:failed: <b>no database"
 	b.WaitFor("Total\n100\n", "Accepted\n44 4.4/s", "Rejected\n16 1.6/s", "Released\n20 2/s", "Discarded\n20 2/s", "Under way\n0",
-		"payments\tFailing\t1.5/s\t15 rejected\t"+culprit, "sensors/hall\tDiscarding\t2/s\t20 discarded\tno subscriber",
+		"payments\tFailures\t1.5/s\t15 rejected\t"+culprit, "sensors/hall\tDiscarding\t2/s\t20 discarded\tno subscriber",
 		"ordres\tNo receiver\t2/s\t20 released")
 	atBothWidths(t, b, "balance")
 	b.Click("Addresses")
-	b.WaitFor("orders\tFlowing", "invoices\tSome fail", "payments\tFailing", "sensors/hall\tDiscarding", "ordres\tNo receiver")
+	b.WaitFor("orders\tFlowing", "invoices\tFailures", "payments\tFailures", "sensors/hall\tDiscarding", "ordres\tNo receiver")
 	b.Click("payments")
-	b.WaitFor("payments\nFailing", "Total\n20\n", "Accepted\n5 ", "Rejected\n15 ", culprit, "\n15 rejected\n")
+	b.WaitFor("payments\nFailures", "Total\n20\n", "Accepted\n5 ", "Rejected\n15 ", culprit, "\n15 rejected\n")
 	atBothWidths(t, b, "failing-address")
 	b.Click("Addresses")
 	b.Click("sensors/hall")

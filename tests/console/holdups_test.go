@@ -21,7 +21,7 @@ func TestAbsentSubscriptionsAreVisible(t *testing.T) {
 	rig.Receiver(t, audit.MustSession(), "$share/audit/events/#", raw.ReceiverOptions{Credit: 10})
 	b := browser.Open(t, page(m.Router("A"))+"#/subscriptions")
 	b.WaitFor("shared\taudit\t–\t1")
-	audit.Close()
+	rig.Must(t, audit.Close())
 	b.WaitFor("shared\taudit\t–\t0", "4 minutes")
 	submitJobs(t, m, "E", "events/paid", 5)
 	b.WaitFor("5\npublishers wait", "never")

@@ -12,7 +12,7 @@ import (
 	"sluice/tests/raw"
 )
 
-// The first page finds a queue that is behind and a busy topic among more addresses than it fetches.
+// The first page finds a queue with a backlog and a busy topic among more addresses than it fetches.
 func TestBusiestAddresses(t *testing.T) {
 	plan := harness.Pair().WithEdge("E", "B")
 	plan.Entities = "address {\n prefix: sensors\n distribution: topic\n}\n"
@@ -44,10 +44,10 @@ func TestBusiestAddresses(t *testing.T) {
 	rig.Must(t, worker.WaitMessages(10))
 	rig.Must(t, all.WaitMessages(21))
 	browser.Evaluate[float64](b, "window.clock += 10_000")
-	b.WaitFor("jobs\tBehind\t1\t1\t0/s\t1/s\t20\tabout 20 seconds", "sensors/hall\tFlowing\t1\t5\t2/s")
+	b.WaitFor("jobs\tBacklog\t1\t1\t0/s\t1/s\t20\tabout 20 seconds", "sensors/hall\tFlowing\t1\t5\t2/s")
 	atBothWidths(t, b, "busiest")
 	browser.Evaluate[string](b, `window.clock++, location.hash = "#/addresses/jobs"`) // it polls again, and needs an interval
-	b.WaitFor("messages wait about 20 seconds", "Receivers (1)\nClient\tState\t", "\nworker\t")
+	b.WaitFor("working through a backlog", "Receivers (1)\nClient\tState\t", "\nworker\t")
 	atBothWidths(t, b, "behind")
 }
 

@@ -33,6 +33,7 @@ function mergeShared(subscriptions) {
  * Adds each subscriber's connection, which knows its user.
  * @param {import("../management.js").Management} m
  * @param {Entity[]} subscriptions
+ * @returns {Promise<Entity[]>}
  */
 async function withClients(m, subscriptions) {
   const own = subscriptions.filter((s) => s.connectionId != null);

@@ -53,7 +53,7 @@ func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (
 			}
 		}
 	}
-	running, problems := config.LoadValues(sections, config.Options{ID: cfg.Router.ID, Elsewhere: true})
+	running, problems := config.LoadValues(sections, config.Options{ID: cfg.Router.ID, Elsewhere: true, Running: true})
 	if running == nil {
 		return nil, nil, nil, fmt.Errorf("the running router has a configuration that this version of sluice cannot read: %w", problems)
 	}

@@ -20,6 +20,7 @@ type builder struct {
 
 	defaultID string // see Options.ID
 	elsewhere bool   // see Options.Elsewhere
+	running   bool   // see Options.Running
 	part      bool   // see Options.Part
 	probe     bool   // see Options.Probe
 	migrating bool   // see Options.Migrating

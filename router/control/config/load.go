@@ -20,6 +20,7 @@ type Options struct {
 	ID        string // the router id where the files give none, rather than a generated one
 	Overrides Overrides
 	Part      bool // of a configuration, whose rest is not there: what is missing may be in force
+	Running   bool // read from a running router, which may be of an earlier release, so unsafe sections are not refused
 	Elsewhere bool // what runs in another process: files that it names are not looked at, and passwords not resolved
 	// Probe finds out what else would keep a router from starting on this machine now: unknown hosts, addresses that the machine does
 	// not have, and no syslog. The router itself finds that out when it starts. Ports that are taken are no mistake: the router may run.
@@ -184,6 +185,7 @@ func newBuilder(opts Options, r *reporter) *builder {
 	return &builder{
 		reporter: r, config: &Config{}, names: map[string]Position{},
 		defaultID: opts.ID, elsewhere: opts.Elsewhere, part: opts.Part, probe: opts.Probe, migrating: opts.Migrating, overrides: opts.Overrides,
+		running: opts.Running,
 	}
 }
 

@@ -46,6 +46,19 @@ func (a *Address) CheckInside(outer *Address) error {
 		spelling(a.Prefix, a.Pattern), kind, spelling(outer.Prefix, outer.Pattern), harm, setting)
 }
 
+// CheckAround is CheckInside for a new section a and an existing one, which may or may not be inside it.
+func (a *Address) CheckAround(inner *Address) error {
+	if inner.DecidesDistribution() {
+		return nil
+	}
+	var own address.Tree[struct{}]
+	own.Insert(a.Match, struct{}{})
+	if _, inside := own.Match(inner.Sample()); !inside {
+		return nil
+	}
+	return inner.CheckInside(a)
+}
+
 // checkNestedSections applies CheckInside to each address section, and warns of one that drops another setting of a work queue.
 func (b *builder) checkNestedSections() {
 	c := b.config

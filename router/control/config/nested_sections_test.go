@@ -81,3 +81,16 @@ func TestStoredMeshMayHaveANestedSection(t *testing.T) {
 		}
 	}
 }
+
+// "sluice check --diff" has to read a router of the previous release in order to show the correction.
+func TestRunningRouterMayHaveAnUnsafeSection(t *testing.T) {
+	sections := []Section{
+		{"address", map[string]any{"prefix": "news", "distribution": "topic"}},
+		{"address", map[string]any{"prefix": "news/big", "priority": 9}},
+	}
+	for _, running := range []bool{false, true} {
+		if c, problems := LoadValues(sections, Options{Elsewhere: true, Running: running}); (c != nil) != running {
+			t.Errorf("running=%v: %v", running, problems)
+		}
+	}
+}

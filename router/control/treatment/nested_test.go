@@ -21,9 +21,14 @@ func TestCreateRefusesAnUndecidedSectionInsideATopicOrQueue(t *testing.T) {
 		"{prefix: news/big, distribution: balanced}": "",
 		"{prefix: jobs/big, workQueue: no}":          "",
 		"{prefix: alarms, priority: 9}":              "",
+		"{prefix: files, distribution: topic}":       `prefix "files/big" is inside the topic`,
+		"{prefix: files, workQueue: yes}":            `prefix "files/big" is inside the work queue`,
+		"{prefix: files, distribution: closest}":     "",
+		"{prefix: file, distribution: topic}":        "",
 		"{prefix: other, priority: 9}":               "",
 	} {
-		rules := FromConfig(load("{prefix: news, distribution: topic}, {prefix: jobs, workQueue: yes}, {pattern: alarms, distribution: topic}"))
+		rules := FromConfig(load("{prefix: news, distribution: topic}, {prefix: jobs, workQueue: yes}, {pattern: alarms, distribution: topic}, " +
+			"{prefix: files/big, priority: 9}"))
 		_, err := rules.CreateAddress(load(section).Addresses[0])
 		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: got %v, want %q", section, err, want)

@@ -235,6 +235,10 @@ func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Gr
 	if routes && !allows(widest, access.ChangeRouter) {
 		routes, routesText = false, routesText+" (unless it is an edge router)"
 	}
+	shares, sharesText := allows(widest, access.Share), "shared subscriptions"
+	if shares && g.SharingOmitted && !widest.Rights.Sources.Unrestricted() {
+		sharesText += " (unless it is an edge router)"
+	}
 	var may, not []string
 	for _, p := range []struct {
 		may  bool
@@ -242,7 +246,7 @@ func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Gr
 	}{
 		{g.AllowDynamicSource, "temporary addresses for replies"}, {g.AllowAnonymousSender, "senders without an address"}, {allows(widest, access.NameUser), "messages with the user-id of others"},
 		{g.AllowWaypointLinks, "waypoint links (they take messages from an address, and send them on)"}, {g.AllowFallbackLinks, "fallback links (they get messages that have no other receiver)"},
-		{allows(widest, access.Share), "shared subscriptions"}, {g.AllowTap && widest.Tenant == "", "taps"},
+		{shares, sharesText}, {g.AllowTap && widest.Tenant == "", "taps"},
 		{routes, routesText},
 		{manages && allows(widest, access.CloseConnection), "closing the connections of others"},
 	} {

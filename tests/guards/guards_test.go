@@ -30,6 +30,7 @@ const (
 	sidecar      = "127.0.0.6" // where Istio's remote clients come from
 	unauthorized = "amqp:unauthorized-access"
 	manager      = "targets: $management, allowDynamicSource: yes, "
+	operator     = manager + "allowManagementChanges: yes" // an edge router needs the setting
 	authenticate = "authenticatePeer: yes, "
 	certificates = authenticate + "saslMechanisms: EXTERNAL"
 )
@@ -148,10 +149,10 @@ var guards = []struct {
 	}},
 
 	// Management
-	{"readOnly", policed, always, settings{alice: manager, bob: manager + "allowManagementChanges: no"}, func(r *rig) { r.user().change() }},
+	{"readOnly", policed, always, settings{alice: operator, bob: manager + "allowManagementChanges: no"}, func(r *rig) { r.user().change() }},
 	{"sidecar", policed, always, settings{}, remoteChange(login{from: sidecar})},
 	{"sidecarWithLogin", policed, always, settings{}, remoteChange(login{user: "alice", from: sidecar})},
-	{"sidecarWithPolicy", policed, always, settings{alice: manager}, func(r *rig) { r.connect(pick(r, login{user: "alice"}, login{from: sidecar})).change() }},
+	{"sidecarWithPolicy", policed, always, settings{alice: operator}, func(r *rig) { r.connect(pick(r, login{user: "alice"}, login{from: sidecar})).change() }},
 	{"proxyLoopback", policed, overProxy, settings{}, remoteChange(login{})},
 	{"proxyUnknown", policed, overProxy, settings{}, remoteChange(login{proxyLine: new("PROXY UNKNOWN\r\n")})},
 	{"forwardedFor", policed, overHTTP, settings{}, remoteChange(login{header: http.Header{"X-Forwarded-For": {"127.0.0.1"}}})},
@@ -233,7 +234,7 @@ func remoteChange(l login) func(*rig) {
 
 // makeAliceOperator lets alice change the router from any host.
 func (r *rig) makeAliceOperator() {
-	r.alice = "targets: '*, $management', allowDynamicSource: yes"
+	r.alice = "targets: '*, $management', allowManagementChanges: yes, allowDynamicSource: yes"
 	r.reload("alice, remoteHosts: 127.0.0.1", "alice, remoteHosts: '*'", "allowDynamicSource: yes", "allowDynamicSource: yes, allowAnonymousSender: yes")
 }
 

@@ -14,7 +14,8 @@ func TestCommandsOnWindows(t *testing.T) {
 	b.WaitFor("No problems found")
 	const script = `Object.defineProperty(navigator, "userAgent", { value: %q, configurable: true }), window.shown = "",
 		import("/console/problems.js").then(async ({ findProblems }) => {
-			const page = { management: { each: () => [{ router: { id: "A" }, result: [{ command: %q }] }] } };
+			const roster = { changed: () => false, silent: () => [] };
+			const page = { management: { roster, each: () => [{ router: { id: "A" }, result: [{ command: %q }] }] } };
 			await findProblems(page);
 			window.shown = page.problems[0].command;
 		}), true`

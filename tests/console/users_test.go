@@ -34,7 +34,7 @@ func TestClientsAreNamedByUser(t *testing.T) {
 	b := browser.Open(t, page(r)+"#/addresses/sensors%2Fhall")
 	b.WaitFor("Receivers (1)\nClient\t", "\nbilling sluice-receive-", "wildcard\tbilling sluice-receive-")
 	for view, about := range map[string]string{
-		"Subscriptions": "Receivers with a filter", "Links": "A client has one link", "Connections": "Clients, brokers",
+		"Subscriptions": "receivers with a filter", "Links": "A client has one link", "Connections": "Clients, brokers",
 	} {
 		b.Click(view)
 		b.WaitFor(about, "billing sluice-receive-")

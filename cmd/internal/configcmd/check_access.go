@@ -84,11 +84,14 @@ func explainAccess(c *cli.Context, w io.Writer, cfg *config.Config, rules *polic
 		explainOpenRouter(w, principals)
 		return nil
 	}
+	edge := callers[len(callers)-1]
+	edge.EdgeListener = true
+	asEdge, _ := rules.Admit(edge)
 	for _, v := range cfg.Vhosts {
 		for i := range v.Groups {
 			if g := &v.Groups[i]; v.Hostname == d.Vhost && g.Name == d.Group {
 				fmt.Fprintf(w, "%s may connect as a member of group %q in vhost %q (%v)\n", callers[0].User, g.Name, v.Hostname, g.Pos)
-				explainGroup(w, &d, &v, g, principals)
+				explainGroup(w, &d, &v, g, principals, asEdge)
 			}
 		}
 	}
@@ -195,7 +198,7 @@ func answerAccess(cfg *config.Config, p access.Principal, send bool, text string
 	return fmt.Sprintf("%s may not %s in %s: %s", p.User, use, v.Rule, v.Err.Description), false
 }
 
-func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Group, principals []access.Principal) {
+func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Group, principals []access.Principal, asEdge access.Principal) {
 	widest := principals[len(principals)-1]
 	line := func(what, format string, args ...any) {
 		fmt.Fprintf(w, "  %-12s %s\n", what+":", fmt.Sprintf(format, args...))
@@ -236,7 +239,7 @@ func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Gr
 		routes, routesText = false, routesText+" (unless it is an edge router)"
 	}
 	shares, sharesText := allows(widest, access.Share), "shared subscriptions"
-	if shares && g.SharingOmitted && !widest.Rights.Sources.Unrestricted() {
+	if shares && !allows(asEdge, access.Share) {
 		sharesText += " (unless it is an edge router)"
 	}
 	var may, not []string

@@ -436,6 +436,8 @@ func TestRateLimit_TrafficCountsTheLimitedSenders(t *testing.T) {
 		if n := limited(); n != 0 {
 			t.Errorf("%d senders are limited while nobody sends", n)
 		}
+		// The router samples its links at whole seconds. A sender that gets credit at that instant is not waiting.
+		time.Sleep(33 * time.Millisecond)
 		b.flood()
 		wait(5)
 		if n := limited(); n != 1 {

@@ -60,6 +60,10 @@ func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (
 	if !reportsOmissions {
 		adoptOmissions(running, cfg)
 	}
+	// Management shows an omitted connectionPerClient as false, which is not the same as a file that says so.
+	inCommon(running.Connectors, cfg.Connectors, (*config.Connector).Key, func(old, now *config.Connector) {
+		old.SharedTokens = old.SharedTokens && now.SharedTokens
+	})
 	return running, managed, digests, nil
 }
 

@@ -35,7 +35,7 @@ func TestUpgradeRemediesLoad(t *testing.T) {
 		{"initialCredit localTransactions idleTimeoutSeconds maxFrameSize", "listener: {host: localhost, %s}"},
 		{"authenticatePeer requireSsl allowInsecure", "sslProfile: {name: tls, certFile: c}\nlistener: {sslProfile: tls, saslUsersFile: users, %s}"},
 		{"connectionPerClient", "connector: {name: b, host: 127.0.0.1, role: route-container, %s}\nlinkRoute: {prefix: $cbs, direction: in, connection: b}"},
-		{"peerIds", policy + "router: {mode: interior, id: A}\nlistener: [{port: 1, saslUsersFile: u}, {port: 2, role: inter-router, saslUsersFile: u, %s}]"},
+		{"peerIds", policy + "router: {mode: interior, id: A}\nlistener: [{port: 1, saslUsersFile: u, requireSsl: no}, {port: 2, role: inter-router, saslUsersFile: u, requireSsl: no, %s}]"},
 		{"websockets", "listener: {http: yes, %s}"},
 		{"role", "router: {mode: interior, id: A}\nlistener: {host: localhost, %s}"},
 		{"protocols ciphers", "sslProfile: {name: tls, %s}"},

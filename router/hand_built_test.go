@@ -80,7 +80,16 @@ var refusedEdits = map[string]configEdit{
 	`connector "out": TunnelHostname would not be verified`: func(c *config.Config) { c.Connectors[0].TunnelHostname = "hub" },
 	`connector "out": SASLMechanisms is ["plain"]`:          func(c *config.Config) { c.Connectors[0].SASLMechanisms = []string{"plain"} },
 	`proxyProfile "p": Port is not set`:                     func(c *config.Config) { c.ProxyProfiles = []config.ProxyProfile{{Name: "p"}} },
-	`authServicePlugin "s": Port is not set`:                func(c *config.Config) { c.AuthServices = []config.AuthService{{Name: "s"}} },
+	`authServicePlugin "s": Port is not set`:                func(c *config.Config) { c.AuthServices = []config.AuthService{{Name: "s", Host: "localhost"}} },
+	`authServicePlugin "s": the passwords of users would go to h:1 in clear text`: func(c *config.Config) {
+		c.AuthServices = []config.AuthService{{Name: "s", Host: "h", Port: "1"}}
+	},
+	`connector "out": the password or token could go to h:`: func(c *config.Config) { c.Connectors[0].Host, c.Connectors[0].SASLUsername = "h", "u" },
+	`listener "in": clients would send their tokens to`: func(c *config.Config) {
+		addProvider(c, func(*oauth.Spec) {})
+		l := &c.Listeners[0]
+		l.Pos, l.Host, l.AuthenticatePeer, l.OAuthProvider = config.Position{}, "0.0.0.0", true, "p"
+	},
 
 	`address: the field Match is not set; set it to the result of ParsePrefix("news")`: func(c *config.Config) {
 		c.Addresses = append(c.Addresses, config.Address{Prefix: "news"})

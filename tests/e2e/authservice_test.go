@@ -25,7 +25,7 @@ const serviceAddress = "service:5671"
 
 // delegating returns a router where a service decides about logins.
 func delegating(t *testing.T, o bubble.Options) *bubble.Router {
-	o.AuthServices = append(o.AuthServices, config.AuthService{Name: "s", Host: "service", Port: "5671", Realm: "realm", UseGroups: true})
+	o.AuthServices = append(o.AuthServices, config.AuthService{Name: "s", Host: "service", Port: "5671", AllowInsecure: true, Realm: "realm", UseGroups: true})
 	o.Listener.SASLPlugin, o.Listener.AuthenticatePeer = "s", true
 	return bubble.New(t, o)
 }
@@ -385,7 +385,7 @@ func TestAuthService_Sluice(t *testing.T) {
 		}
 		m := bubble.NewMesh(t, bubble.Options{Listener: config.Listener{SASLUsersFile: users, AuthenticatePeer: true}}, "auth")
 		r := m.Add(bubble.Options{
-			AuthServices: []config.AuthService{{Name: "s", Host: "auth", Port: "normal"}}, Listener: config.Listener{SASLPlugin: "s", AuthenticatePeer: true},
+			AuthServices: []config.AuthService{{Name: "s", Host: "auth", Port: "normal", AllowInsecure: true}}, Listener: config.Listener{SASLPlugin: "s", AuthenticatePeer: true},
 		}, "router")
 		for _, password := range []string{"secret", "wrong"} {
 			for _, mechanism := range []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"} {

@@ -32,6 +32,7 @@ type entrance struct {
 	router   string // attributes of the router section
 	sections string
 	login    *login         // the peer that must be admitted, or nil if the listener must not open
+	refusal  string         // why it must not open, if not for the lack of a login
 	open     bool           // peers without a login are admitted too
 	roots    *x509.CertPool // if not nil, the CA of the listener's certificate
 	kinds    []string       // if not nil, the only kinds of listener that offer this login
@@ -61,12 +62,15 @@ func entrances(t *testing.T, c *credentials) []entrance {
 		{name: "nothing"},
 		{name: "only a certificate", listener: attributes{"sslProfile": "tls"}},
 		{name: "only a password mechanism", listener: attributes{"saslMechanisms": "PLAIN"}},
-		{name: "users", listener: attributes{"saslUsersFile": users}, login: alice},
+		{name: "users without TLS", listener: attributes{"saslUsersFile": users}, refusal: "passwords to 0.0.0.0:0 in clear text"},
+		{name: "users", listener: attributes{"saslUsersFile": users, "requireSsl": false}, login: alice},
 		{name: "users over TLS", listener: attributes{"saslUsersFile": users, "sslProfile": "tls"}, login: alice},
-		{name: "Cyrus", router: "saslConfigDir: DIR", login: &login{user: "test@domain.com", password: "secret"}},
-		{name: "token", listener: attributes{"oauthProvider": "idp"}, sections: provider, login: token, kinds: forClients},
-		{name: "token or $cbs", listener: attributes{"oauthProvider": "idp", "saslMechanisms": "PLAIN ANONYMOUS"}, sections: provider, login: token, kinds: forClients},
-		{name: "service", listener: attributes{"saslPlugin": "s"}, sections: "authServicePlugin: {name: s, host: 127.0.0.1, port: " + port + "}", login: alice},
+		{name: "Cyrus without TLS", router: "saslConfigDir: DIR", refusal: "passwords to 0.0.0.0:0 in clear text"},
+		{name: "Cyrus", listener: attributes{"requireSsl": false}, router: "saslConfigDir: DIR", login: &login{user: "test@domain.com", password: "secret"}},
+		{name: "token without TLS", listener: attributes{"oauthProvider": "idp"}, sections: provider, refusal: "tokens to 0.0.0.0:0 in clear text", kinds: forClients},
+		{name: "token", listener: attributes{"oauthProvider": "idp", "requireSsl": false}, sections: provider, login: token, kinds: forClients},
+		{name: "token or $cbs", listener: attributes{"oauthProvider": "idp", "saslMechanisms": "PLAIN ANONYMOUS", "requireSsl": false}, sections: provider, login: token, kinds: forClients},
+		{name: "service", listener: attributes{"saslPlugin": "s", "requireSsl": false}, sections: "authServicePlugin: {name: s, host: 127.0.0.1, port: " + port + "}", login: alice},
 		{name: "client certificate", listener: attributes{"saslMechanisms": "EXTERNAL", "sslProfile": "tls"}, login: &login{cert: &c.good}},
 		{name: "certificate or password", listener: attributes{"saslMechanisms": "EXTERNAL PLAIN", "sslProfile": "tls", "saslUsersFile": users}, login: alice},
 		{name: "mesh user", listener: attributes{"meshClients": true, "sslProfile": "mesh"}, sections: site, login: alice, roots: siteCA, kinds: []string{"normal"}},
@@ -209,8 +213,8 @@ func TestClosedByDefault(t *testing.T) {
 // check tries the port from another machine. The argument is the result of opening it.
 func (p port) check(opened error) {
 	if p.login == nil {
-		if opened == nil || !strings.Contains(opened.Error(), "anyone who can reach 0.0.0.0:0") {
-			p.Fatalf("a listener without a way to log in: %v", opened)
+		if opened == nil || !strings.Contains(opened.Error(), cmp.Or(p.refusal, "anyone who can reach 0.0.0.0:0")) {
+			p.Fatalf("a listener without a safe way to log in: %v", opened)
 		}
 		return
 	}

@@ -35,7 +35,7 @@ func TestEdgeRoutersShareRules(t *testing.T) {
 
 // configs returns values with one edge router, and these texts as config and edge.config. They lack the routers' login.
 func configs(interior, edge string) string {
-	return fmt.Sprintf("users: {secretName: users}\nconfig: %q\nedge: {replicas: 1, config: %q}\n", interior, edge)
+	return fmt.Sprintf("users: {secretName: users}\ntls: {secretName: tls}\nconfig: %q\nedge: {replicas: 1, config: %q}\n", interior, edge)
 }
 
 func TestEdgeRulesFailClosed(t *testing.T) {

@@ -19,7 +19,7 @@ const (
 	openListeners   = openRouterPorts + "  clients: {allowInsecure: true}\n"
 )
 
-const withLogins = "users: {secretName: users}\nmesh: {secretName: mesh}\n"
+const withLogins = "users: {secretName: users}\ntls: {secretName: tls}\nmesh: {secretName: mesh}\n"
 
 func refusal(t *testing.T, values string) string {
 	t.Helper()
@@ -67,14 +67,33 @@ func TestMissingLoginIsRefused(t *testing.T) {
 	}
 }
 
+func TestSecretsInClearTextAreRefused(t *testing.T) {
+	advice := regexp.MustCompile(`set (\S+)\.requireSsl=false`)
+	for values, want := range map[string]string{
+		"users: {secretName: u}":                                                           "listeners.clients",
+		"users: {secretName: u}\nmesh: {tls: true}":                                        "listeners.clients",
+		"mesh: {tls: true}\nlisteners: {clients: {oauthProvider: p}}":                      "listeners.clients",
+		withLogins + "listeners: {health: {saslUsersFile: /u}}":                            "listeners.health",
+		withLogins + "edge: {replicas: 1, listeners: {own: {port: 1, saslUsersFile: /u}}}": "edge.listeners.own",
+	} {
+		out := refusal(t, values)
+		if got := advice.FindAllStringSubmatch(out, -1); len(got) != 1 || got[0][1] != want {
+			t.Errorf("%s: want advice on %s, got %s", values, want, out)
+		}
+	}
+	all := render(t, "users: {secretName: u}\nmesh: {tls: true}\nlisteners: {clients: {requireSsl: false}}")
+	checkPod(t, all, all["StatefulSet sluice"])
+}
+
 func TestStatedChoicesAreAccepted(t *testing.T) {
 	for attributes, open := range map[string]bool{
-		"allowInsecure: true":                                            true,
-		`allow-insecure: "Yes"`:                                          true,
-		"saslUsersFile: /users":                                          false,
-		"saslUsersFile: /users, authenticatePeer: null":                  false,
-		"saslMechanisms: [EXTERNAL], sslProfile: mesh, requireSsl: true": false,
-		"http: true, websockets: false":                                  false,
+		"allowInsecure: true":                                                true,
+		`allow-insecure: "Yes"`:                                              true,
+		"saslUsersFile: /users, requireSsl: false":                           false,
+		"saslUsersFile: /users, saslMechanisms: SCRAM-SHA-256":               false,
+		"saslUsersFile: /users, sslProfile: clients, authenticatePeer: null": false,
+		"saslMechanisms: [EXTERNAL], sslProfile: mesh, requireSsl: true":     false,
+		"http: true, websockets: false":                                      false,
 	} {
 		t.Run(strings.ReplaceAll(attributes, ",", ""), func(t *testing.T) { // Helm splits the names of files at commas
 			all := render(t, withLogins+"listeners: {own: {port: 1, "+attributes+"}}")
@@ -85,7 +104,7 @@ func TestStatedChoicesAreAccepted(t *testing.T) {
 			checkPod(t, all, all["StatefulSet sluice"], except...)
 		})
 	}
-	for _, attributes := range []string{"authenticatePeer: false", "saslMechanisms: ANONYMOUS PLAIN, saslUsersFile: /users", `host: "::1"`} {
+	for _, attributes := range []string{"authenticatePeer: false", "saslMechanisms: ANONYMOUS PLAIN, saslUsersFile: /users, requireSsl: false", `host: "::1"`} {
 		text := render(t, withLogins+"listeners: {own: {port: 1, "+attributes+"}}")["ConfigMap sluice-router"].Data["router.conf"]
 		_, own, found := strings.Cut(text, "name: own")
 		if own, _, _ = strings.Cut(own, "}"); !found || strings.Contains(own, "authenticatePeer: yes") || strings.Contains(text, "allowInsecure") {
@@ -111,11 +130,12 @@ func TestRouterWithoutCredentialsCannotJoin(t *testing.T) {
 	c := newCluster(t, string(values)+more)
 	c.secret("sluice-users", map[string]string{"users": "alice:{plain}secret\n"})
 	c.secret("sluice-mesh", newAuthority(t).sign(c))
+	c.secret("sluice-tls", newAuthority(t).sign(c))
 	first := c.router(0)
 	c.ready(c.router(1))
 	c.well(2)
 	edge := c.start("Deployment sluice-edge", "sluice-edge-own", c.network+"98")
-	bench := []string{"bench", "--count", "10", "--timeout", "30s", "--url", edge.URL(), "--receive-url", first.URL()}
+	bench := []string{"bench", "--count", "10", "--timeout", "30s", "--insecure", "--url", "amqps://" + edge.Addr(), "--receive-url", "amqps://" + first.Addr()}
 	if out, err := exec.Command(harness.Path(t), slices.Concat(bench, []string{"--user", "alice", "--password", "secret"})...).CombinedOutput(); err != nil {
 		t.Errorf("a user cannot send: %v\n%s", err, out)
 	}

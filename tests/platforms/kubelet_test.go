@@ -69,7 +69,7 @@ func testDocumentedInstallation(t *testing.T) {
 		secret login --from-literal username=alice --from-literal password=secret
 		release "$WORK/dist" -f guide/values.yaml --set test.secretName=login
 		block 4 | { cat; echo 'wait $!'; } | timeout 5m bash -e | grep -x 'hello, world'
-		eventually messages --url amqp://alice:secret@$service
+		eventually messages --url amqps://alice:secret@$service --insecure
 		helm test sluice
 		healthy
 
@@ -80,7 +80,8 @@ func testDocumentedInstallation(t *testing.T) {
 		kubectl exec sluice-0 -- sluice manage create --type address name=own prefix=own
 		kill $!
 
-		fails messages --url amqp://$service
+		fails messages --url amqps://$service --insecure
+		fails messages --url amqp://alice:secret@$service:5671
 		printf '%s\n' 'router: {id: foreign, mode: interior}' "connector: [{host: $pod, port: 55672, role: inter-router}]" >interior.yaml
 		printf '%s\n' 'router: {id: foreign-edge, mode: edge}' "connector: [{host: $pod, port: 45672, role: edge}]" >edge.yaml
 		for mode in interior edge; do
@@ -96,7 +97,7 @@ func testDocumentedInstallation(t *testing.T) {
 		helm upgrade sluice "$WORK"/dist/sluice-*.tgz --reuse-values --set edge.replicas=1
 		kubectl rollout status deployment/sluice-edge --timeout 10m
 		edge=$(kubectl get service sluice-edge -o 'jsonpath={.spec.clusterIP}')
-		eventually messages --url amqp://alice:secret@$edge --receive-url amqp://alice:secret@$service
+		eventually messages --url amqps://alice:secret@$edge --receive-url amqps://alice:secret@$service --insecure
 		uninstall`)
 }
 

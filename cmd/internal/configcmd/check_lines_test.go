@@ -28,7 +28,7 @@ func TestListenerLine(t *testing.T) {
 		"host: localhost, sslProfile: s, http: yes":                `HTTP, with or without TLS (sslProfile "s"), no login, this machine only`,
 		"authenticatePeer: no, saslUsersFile: u":                   "AMQP, no login, open to other machines",
 		"http: yes, websockets: no":                                "HTTP, no login, carries no messages",
-		"saslUsersFile: u":                                         "AMQP, login required, no TLS",
+		"saslUsersFile: u, requireSsl: no":                         "AMQP, login required, no TLS",
 		"saslUsersFile: u, sslProfile: s":                          `AMQP, TLS (sslProfile "s"), login required`,
 		"saslUsersFile: u, sslProfile: s, requireEncryption: yes":  `AMQP, TLS (sslProfile "s"), login required`,
 		"saslUsersFile: u, sslProfile: s, requireSsl: no":          `AMQP, with or without TLS (sslProfile "s"), login required`,

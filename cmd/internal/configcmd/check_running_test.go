@@ -34,7 +34,7 @@ func TestSettingsOfARunningListener(t *testing.T) {
 // A router does not report passwords. One may have changed if the file has one, or if the router has a user name.
 func TestPasswordsThatCannotBeCompared(t *testing.T) {
 	const (
-		connector = "connector: {name: c, host: h, port: 5672"
+		connector = "connector: {name: c, host: localhost, port: 5672"
 		proxy     = "proxyProfile: {name: p, host: h, port: 3128"
 	)
 	for _, c := range []struct{ running, file, want string }{
@@ -64,7 +64,7 @@ func TestPasswordsThatCannotBeCompared(t *testing.T) {
 }
 
 func TestDiffChecksOnlyUsersFilesOfManagedListeners(t *testing.T) {
-	running, _ := load(t, "listener: {name: a, port: 5672, saslUsersFile: missing}")
+	running, _ := load(t, "listener: {name: a, port: 5672, saslUsersFile: missing, requireSsl: no}")
 	for managed, want := range map[string]int{"+ listener a": 1, "+ listener b": 0} {
 		if got := unreadable(running, []string{managed}); len(got) != want {
 			t.Errorf("with %q: got %v", managed, got)

@@ -31,7 +31,7 @@ func TestConditionsOfDifferences(t *testing.T) {
 		{admitsAnonymous, "listener: {host: localhost}", false},
 		{admitsAnonymous, "listener: {host: 127.0.0.1}", false},
 		{authenticates, "listener: {saslMechanisms: ANONYMOUS}", false},
-		{authenticates, "listener: {saslMechanisms: ANONYMOUS, authenticatePeer: yes, saslPlugin: a}\nauthServicePlugin: {name: a, host: h, port: 5671}", true},
+		{authenticates, "listener: {saslMechanisms: ANONYMOUS, authenticatePeer: yes, saslPlugin: a}\nauthServicePlugin: {name: a, host: localhost, port: 5671}", true},
 		{limitsMessages, "policy: {enableVhostPolicy: yes}\nvhost: {hostname: h}", false},
 		{limitsMessages, "policy: {enableVhostPolicy: yes}\nvhost: {hostname: h, maxMessageSize: 1000}", true},
 		{limitsMessages, "policy: {maxMessageSize: 1000}", true},
@@ -61,7 +61,7 @@ func TestTasksBeforeTheFirstStart(t *testing.T) {
 		{"log: {module: DEFAULT}", logFile, false},
 		{service + ", sslProfile: s}", certificate, true},
 		{service + ", sslProfile: s, verifyHostname: no}", certificate, false},
-		{service + "}", certificate, false},
+		{service + ", allowInsecure: yes}", certificate, false},
 	} {
 		p := &Plan{Config: load(t, c.text), dir: "new"}
 		p.explain()

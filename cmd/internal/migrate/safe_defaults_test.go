@@ -33,6 +33,8 @@ func TestFormerDefaultsAreWrittenOut(t *testing.T) {
 		login   = "authenticatePeer: no"
 		tls     = "requireSsl: no"
 		policy  = "enableVhostPolicy: no"
+		secrets = "allowInsecure: yes"
+		tokens  = "oauthProvider: {name: p, issuer: 'https://idp', audiences: a}\n"
 	)
 	for text, added := range map[string][]string{
 		"listener: {host: localhost, sslProfile: s}":                             nil,
@@ -45,6 +47,10 @@ func TestFormerDefaultsAreWrittenOut(t *testing.T) {
 		"listener: {saslUsersFile: users}":                                       {login},
 		"listener: {sslProfile: s, saslMechanisms: EXTERNAL}":                    {tls, login},
 		"listener: {sslProfile: s, saslUsersFile: users, authenticatePeer: yes}": {tls},
+		"connector: {host: broker, port: 1, saslUsername: u}":                    {secrets},
+		"authServicePlugin: {name: a, host: service}":                            {secrets},
+		tokens + "listener: {oauthProvider: p, authenticatePeer: yes}":           {tls},
+		tokens + "listener: {oauthProvider: p}":                                  {login, tls},
 		"vhost: {hostname: a}":                                                   {policy},
 		"vhost: {hostname: a}\npolicy: {maxConnections: 5}\nlistener: {}":        {policy, login},
 	} {

@@ -25,9 +25,10 @@ imagePullSecrets: []
 router: {}
 # Attributes by listener. The chart has clients, routers, edge-routers, health, operators and console. Any other name adds a
 # listener, which inherits nothing and gets a port in the Service and the NetworkPolicy.
-# Helm refuses a listener that other pods could use without a login, unless it has allowInsecure: true.
+# Helm refuses a listener that other pods could use without a login, unless it has allowInsecure: true. It also refuses one
+# that takes passwords or tokens without TLS, unless it has requireSsl: false.
 #   clients: {maxMessageSize: 10Mi}
-#   web: {port: 8080, http: true, saslUsersFile: /etc/sluice/users/users}
+#   web: {port: 8080, http: true, saslUsersFile: /etc/sluice/users/users, sslProfile: clients}
 listeners: {}
 # More sections for the configuration of the routers, such as addresses, connectors to brokers, and rules.
 # They may name the variables of env, such as ${BROKER_PASSWORD}.

@@ -25,7 +25,7 @@ func wantRisk(t *testing.T, text, severity, words string) {
 
 func TestClientsCannotLogInAsRouters(t *testing.T) {
 	const (
-		passwords    = "saslUsersFile: users"
+		passwords    = "saslUsersFile: users, requireSsl: no"
 		certificates = "sslProfile: tls, saslMechanisms: EXTERNAL"
 	)
 	for _, c := range []struct{ clients, routers, policy, want string }{
@@ -37,7 +37,7 @@ func TestClientsCannotLogInAsRouters(t *testing.T) {
 		{passwords, passwords + ", peerIds: 'B=b, ${user}'", "yes", "warning"},
 		{passwords, passwords + ", peerIds: 'B=b, C=c'", "yes", ""},
 		{passwords, passwords, "no", ""},
-		{passwords, "saslUsersFile: routers", "yes", ""},
+		{passwords, "saslUsersFile: routers, requireSsl: no", "yes", ""},
 		{passwords, passwords + ", authenticatePeer: no", "yes", ""},
 		{passwords + ", sslProfile: tls", passwords + ", " + certificates, "yes", ""},
 		{certificates + ", role: edge", certificates, "yes", ""},

@@ -30,9 +30,7 @@ func (b *builder) addAuthService(e *entity) {
 		b.checkHost(e)
 		b.checkPort(e)
 	}
-	if s.SSLProfile == "" && s.Host != "" && !IsLoopback(s.Host) && !b.flawed(e) {
-		b.warn(e.pos, "the passwords of users go to %s without encryption; set sslProfile in the authServicePlugin", s.Address())
-	}
+	b.checkAuthServiceEncryption(e, &s)
 	b.config.AuthServices = append(b.config.AuthServices, s)
 }
 

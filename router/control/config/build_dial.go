@@ -68,8 +68,3 @@ func (b *builder) checkTunnel(e *entity, l *Listener) {
 }
 
 func (c *Connector) usesTLS() bool { return c.SSLProfile != "" || c.TunnelSSLProfile != "" }
-
-// exposed reports whether the connector's traffic may cross a network unencrypted.
-func (c *Connector) exposed() bool {
-	return !c.usesTLS() && (c.ProxyProfile != "" || !IsLoopback(c.Host))
-}

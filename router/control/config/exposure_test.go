@@ -23,17 +23,17 @@ func TestNetworkDefaults(t *testing.T) {
 		"saslMechanisms: PLAIN ANONYMOUS":   "",
 		"allowInsecure: no":                 refused,
 		"allowInsecure: yes, sslProfile: s": "",
-		"saslUsersFile: u":                  "login",
+		"saslUsersFile: u, requireSsl: no":  "login",
 		"saslUsersFile: u, sslProfile: s":   "login TLS",
 
-		"saslUsersFile: u, sslProfile: s, requireSsl: no":         "login",
-		"saslUsersFile: u, sslProfile: s, requireEncryption: no":  "login TLS",
-		"saslUsersFile: u, sslProfile: s, requireEncryption: yes": "login",
-		"http: yes, websockets: no, saslUsersFile: u":             "login",
-		"saslUsersFile: u, sslProfile: s, authenticatePeer: no":   "TLS",
-		"saslMechanisms: EXTERNAL, sslProfile: s":                 "TLS", // which demands the certificate
-		"saslMechanisms: EXTERNAL, sslProfile: s, requireSsl: no": "login",
-		"http: yes, websockets: no, sslProfile: s":                "TLS",
+		"saslUsersFile: u, sslProfile: s, requireSsl: no":             "login",
+		"saslUsersFile: u, sslProfile: s, requireEncryption: no":      "login TLS",
+		"saslUsersFile: u, sslProfile: s, requireEncryption: yes":     "login",
+		"http: yes, websockets: no, saslUsersFile: u, requireSsl: no": "login",
+		"saslUsersFile: u, sslProfile: s, authenticatePeer: no":       "TLS",
+		"saslMechanisms: EXTERNAL, sslProfile: s":                     "TLS", // which demands the certificate
+		"saslMechanisms: EXTERNAL, sslProfile: s, requireSsl: no":     "login",
+		"http: yes, websockets: no, sslProfile: s":                    "TLS",
 	} {
 		c, problems := LoadText("a.yaml", "sslProfile: {name: s, certFile: c, caCertFile: ca}\nlistener: {"+attributes+"}", Options{Elsewhere: true})
 		var got []string
@@ -52,17 +52,6 @@ func TestNetworkDefaults(t *testing.T) {
 		}
 		if got := strings.Join(got, " "); got != want {
 			t.Errorf("%s: got %q, want %q", attributes, got, want)
-		}
-	}
-}
-
-func TestPasswordsWithoutTLSCauseAWarning(t *testing.T) {
-	for attributes, warns := range map[string]bool{
-		"": true, "sslProfile: s": false, "authenticatePeer: yes": false, "saslMechanisms: SCRAM-SHA-256": false, "host: localhost": false,
-	} {
-		c := loadElsewhere(t, "sslProfile: {name: s, certFile: c}\nlistener: {saslUsersFile: u, "+attributes+"}")
-		if got := c.Warnings.Error(); strings.Contains(got, "passwords without encryption") != warns {
-			t.Errorf("%s: %s", attributes, got)
 		}
 	}
 }
@@ -94,7 +83,7 @@ func TestUnsafeAccessRulesAtASite(t *testing.T) {
 		vhost    = "vhost: [{hostname: a}]\n"
 		tenant   = "vhost: [{hostname: %s, tenant: yes, groups: {staff: {remoteHosts: '*'}}}]\n"
 		tokens   = "oauthProvider: {name: p, issuer: 'https://idp', audiences: a, groupsClaim: groups}\nlistener: {host: localhost, oauthProvider: p}\n"
-		oneLogin = "listener: [{port: 1, saslUsersFile: u}, {port: 2, saslUsersFile: u, role: inter-router}]"
+		oneLogin = "listener: [{port: 1, saslUsersFile: u, requireSsl: no}, {port: 2, saslUsersFile: u, requireSsl: no, role: inter-router}]"
 		broker   = "connector: {name: b, port: 1, role: route-container}"
 		ignored  = "enableVhostPolicy is not set"
 		shared   = `a login that names the group "staff"`

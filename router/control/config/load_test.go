@@ -108,7 +108,6 @@ func checkGood(t *testing.T, c *Config) {
 	wantWarnings := []string{
 		"good.conf:15:21: warning: the listener has no saslUsersFile, so the router does not offer PLAIN",
 		"good.conf:16:19: warning: maxFrameSize 100 is too low, so the router uses 512, the minimum of AMQP",
-		"good.conf:40:19: warning: the password and all messages go to broker.example.com:5671 without encryption; set sslProfile in the connector, or allowInsecure: yes if this is intended",
 		"good.conf:41:19: warning: it is unsafe to provide plain text passwords in the configuration; use env:NAME or file:PATH",
 	}
 	if diff := cmp.Diff("testdata/"+strings.Join(wantWarnings, "\ntestdata/"), c.Warnings.Error()); diff != "" {
@@ -496,7 +495,7 @@ func TestAuthService(t *testing.T) {
 		fmt.Sprintf(listener, ""):                                                                                         "there is no authServicePlugin \"x\"; add a section authServicePlugin with name: x",
 		"authServicePlugin {\nhost: h\n}\n":                                                                               "error: authServicePlugin needs the attribute name",
 		"authServicePlugin {\nname: x\n}\n":                                                                               "error: authServicePlugin needs the attribute host",
-		"authServicePlugin {\nname: x\nhost: h\n}\n":                                                                      "the passwords of users go to h:5672 without encryption",
+		"authServicePlugin {\nname: x\nhost: h\n}\n":                                                                      "error: the router would send the passwords of users to h:5672 in clear text",
 		"authServicePlugin {\nname: x\nhost: h\nport: 0\n}\n":                                                             "port must be a number from 1 to 65535",
 		"sslProfile {\nname: p\n}\nauthServicePlugin {\nname: x\nhost: h\nsslProfile: p\n}\n" + fmt.Sprintf(listener, ""): "",
 		"authServicePlugin {\nname: x\nhost: h\nauthSslProfile: p\n}\n":                                                   "error: there is no sslProfile \"p\"",

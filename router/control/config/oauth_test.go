@@ -32,7 +32,7 @@ func TestOAuthMistakes(t *testing.T) {
 		{"", "oauthProvider: ipd\n", `there is no oauthProvider "ipd"; did you mean idp?`},
 		{"", "saslMechanisms: EXTERNAL\n", "warning: oauthProvider has no effect, because saslMechanisms has none of OAUTHBEARER, XOAUTH2 and PLAIN"},
 		{"", "oauthProvider: \"\"\nsaslMechanisms: XOAUTH2\n", "warning: the listener has no oauthProvider, so the router does not offer XOAUTH2"},
-		{"", "host: 0.0.0.0\n", "warning: clients send their tokens without encryption"},
+		{"", "host: 0.0.0.0\n", "error: clients could send their tokens to 0.0.0.0:5672 in clear text"},
 		{"", "role: edge\n}\nrouter {\nmode: interior\nid: a\n", "oauthProvider is not allowed with role: edge"},
 		{"", "saslPlugin: s\n}\nauthServicePlugin {\nname: s\nhost: localhost\nport: 1\n", "both oauthProvider and saslPlugin"},
 	} {

@@ -22,7 +22,7 @@ func TestWhenAProblemIsReported(t *testing.T) {
 		dead  = "address: [{prefix: q, workQueue: yes, deadLetterAddress: d}, {prefix: d, waypoint: yes, distribution: %s}]"
 	)
 	for _, c := range []struct{ format, reported, silent, text string }{
-		{login, "PLAIN", "SCRAM-SHA-256", "without encryption"},
+		{login, "PLAIN", "SCRAM-SHA-256", "in clear text"},
 		{own, "127.0.0.1", "::1", "would connect to itself"},
 		{dead, "multicast", "closest", "is neither a work queue nor"},
 		{"linkRoute: {direction: in, %s}", "containerId: c", "prefix: [a]", "neither the attribute prefix nor pattern"},

@@ -58,10 +58,10 @@ func TestProbe(t *testing.T) {
 
 // What stays on the machine needs no encryption.
 func TestSecretsOfConnectors(t *testing.T) {
-	for host, warned := range map[string]bool{"127.0.0.1": false, "localhost": false, "::1": false, "broker.example": true, "10.0.0.1": true} {
+	for host, refused := range map[string]bool{"127.0.0.1": false, "localhost": false, "::1": false, "broker.example": true, "10.0.0.1": true} {
 		for _, login := range []string{"saslUsername: a\nsaslPassword: env:HOME", "saslTokenFile: /dev/null"} {
-			got := warningsOf("x.conf", "connector {\nhost: "+host+"\nport: 1\n"+login+"\n}\n")
-			if strings.Contains(got, "without encryption") != warned {
+			got := mistakesOf("x.conf", "connector {\nhost: "+host+"\nport: 1\n"+login+"\n}\n")
+			if strings.Contains(got, "in clear text") != refused {
 				t.Errorf("%s, %s: %s", host, login, got)
 			}
 		}

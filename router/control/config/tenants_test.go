@@ -109,7 +109,7 @@ sslProfile: {name: tls, certFile: cert, privateKeyFile: key, caCertFile: ca}
 listener: [{port: 1, %s}]
 policy: {enableVhostPolicy: true}
 vhost: [{hostname: acme, %s}, {hostname: beta, %s}]
-`, c.listeners, tenant+with(staff, "{staff", "{$admins: {users: root, remoteHosts: '*'}, staff"), c.beta)
+`, "requireSsl: no, "+with(c.listeners, "port: 2,", "port: 2, requireSsl: no,"), tenant+with(staff, "{staff", "{$admins: {users: root, remoteHosts: '*'}, staff"), c.beta)
 		cfg, problems := LoadText("x.yaml", text, Options{Elsewhere: true})
 		if refused := c.want == claimed; refused != (cfg == nil) || (refused && !strings.Contains(problems.Error(), c.want)) {
 			t.Fatal(text, problems)

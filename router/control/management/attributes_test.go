@@ -28,7 +28,7 @@ import (
 var minimalEntities = map[string]attributes{
 	"router":            {"id": "A"},
 	"sslProfile":        {"name": "e", "certFile": "a.pem", "privateKeyFile": "a.pem", "caCertFile": "a.pem"},
-	"authServicePlugin": {"name": "e", "host": "localhost"},
+	"authServicePlugin": {"name": "e", "host": "localhost", "sslProfile": "other"},
 	"oauthProvider":     {"name": "e", "issuer": "https://idp.invalid", "audiences": "a"},
 	"listener":          {"name": "e", "host": "localhost", "sslProfile": "other", "saslMechanisms": "EXTERNAL", "role": "route-container"},
 	"connector":         {"name": "e", "role": "route-container", "websocket": true, "tunnelSslProfile": "other"},

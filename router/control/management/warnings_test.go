@@ -23,7 +23,7 @@ func TestWarningsAboutWhatIsMade(t *testing.T) {
 		{"listener", []any{"host", "127.0.0.1", "port", "7"}, ""},
 		{"listener", []any{"host", "127.0.0.1", "port", "7", "sslProfile", "old"}, "sslProfile \"old\" has no certificate"},
 		{"connector", []any{"host", "h", "port", "7", "role", "inter-router", "sslProfile", "old"}, ""},
-		{"connector", []any{"host", "h", "port", "7", "saslUsername", "u"}, "the password and all messages go to h:7 without encryption"},
+		{"connector", []any{"host", "localhost", "port", "7", "saslUsername", "u"}, "the router logs in with an empty password"},
 		{"router.config.address", []any{"prefix", "a"}, ""},
 		{"sslProfile", []any{"protocols", "TLSv1 TLSv1.2"}, "TLSv1 is not supported, so the router offers TLSv1.2"},
 		{"sslProfile", []any{"uidFormat", "n"}, ""},

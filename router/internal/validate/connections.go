@@ -16,6 +16,9 @@ func (c checker) checkListener(tx *store.Tx, l *config.Listener) error {
 	if l.OpenByOmission() {
 		return fmt.Errorf("anyone who can reach %s could connect without a login; set AuthenticatePeer, or AllowInsecure if this is intended", l.Address())
 	}
+	if handBuilt(l.Pos) && l.ExposesTokens() { // a file can allow that with requireSsl: no
+		return fmt.Errorf("clients would send their tokens to %s in clear text; set SSLProfile, or AllowInsecure if you trust the network", l.Address())
+	}
 	if err := c.checkAccess(tx, func(after *config.Config) { after.Listeners = values(c.store.Listeners.Result(tx)) }); err != nil {
 		return err
 	}

@@ -39,6 +39,8 @@ func checkConnectorSecurity(c *config.Connector) error {
 		return errors.New("TunnelHostname would not be verified; set TunnelSSLProfile")
 	case c.SASLMechanisms != nil && !containsAny(c.SASLMechanisms, mechanisms):
 		return fmt.Errorf("SASLMechanisms is %q; use some of %q, or nil for all", c.SASLMechanisms, mechanisms)
+	case c.ExposesSecret():
+		return fmt.Errorf("the password or token could go to %s in clear text; set SSLProfile, or AllowInsecure if you trust the network", c.Address())
 	}
 	return nil
 }
@@ -56,7 +58,12 @@ func checkProfile(_ *store.Tx, p *config.SSLProfile) error {
 	return errors.Join(checkSet("CACertFile", p.CACertFile), checkSet("CRLFile", p.CRLFile))
 }
 
-func checkAuthService(_ *store.Tx, s *config.AuthService) error { return checkSet("Port", s.Port) }
+func checkAuthService(_ *store.Tx, s *config.AuthService) error {
+	if s.ExposesSecrets() {
+		return fmt.Errorf("the passwords of users would go to %s in clear text; set SSLProfile, or AllowInsecure if you trust the network", s.Address())
+	}
+	return checkSet("Port", s.Port)
+}
 
 // checkProvider refuses a provider with which no token would be valid.
 func checkProvider(_ *store.Tx, p *config.OAuthProvider) error {

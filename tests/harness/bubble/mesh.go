@@ -99,7 +99,7 @@ func (r *Router) connect(c config.Connector) *Cable {
 func (r *Router) Accept(c config.Connector) *amqptest.Peer {
 	r.T.Helper()
 	accepted := r.Await("peer:" + string(c.Role))
-	c.Host, c.Port = "peer", ""
+	c.Host, c.Port, c.AllowInsecure = "peer", "", true // the network is in memory
 	r.connect(c)
 	return accepted()
 }

@@ -27,5 +27,7 @@ env:
 secrets: [rabbit]
 users:
   secretName: sluice-users
+tls:
+  secretName: sluice-tls
 mesh:
   secretName: sluice-mesh

@@ -9,3 +9,5 @@ edge:
     }
 users:
   secretName: sluice-users
+tls:
+  secretName: sluice-tls

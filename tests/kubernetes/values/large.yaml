@@ -6,5 +6,7 @@ resources:
     memory: 8Gi
 users:
   secretName: sluice-users
+tls:
+  secretName: sluice-tls
 mesh:
   secretName: sluice-mesh

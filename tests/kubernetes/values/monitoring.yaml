@@ -5,5 +5,7 @@ monitoring:
     release: prometheus
 users:
   secretName: sluice-users
+tls:
+  secretName: sluice-tls
 mesh:
   secretName: sluice-mesh

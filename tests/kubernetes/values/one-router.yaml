@@ -1,5 +1,7 @@
 replicas: 1
 users:
   secretName: sluice-users
+tls:
+  secretName: sluice-tls
 mesh:
   secretName: sluice-mesh

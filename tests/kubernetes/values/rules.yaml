@@ -2,6 +2,8 @@ mesh:
   tls: true
 users:
   secretName: sluice-users
+tls:
+  secretName: sluice-tls
 config: |
   policy {
       enableVhostPolicy: yes

@@ -1,5 +1,7 @@
 users:
   secretName: sluice-users
+tls:
+  secretName: sluice-tls
 test:
   secretName: sluice-test
 mesh:

@@ -103,6 +103,7 @@ authServicePlugin:
   type: []
   verifyHostname: []
   useGroups: []
+  allowInsecure: []
 listener:
   host: []
   port: []

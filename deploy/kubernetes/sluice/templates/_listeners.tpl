@@ -59,12 +59,24 @@ undecided
 {{- end -}}
 {{- end }}
 
-{{/* Fails if a listener would be open, or would refuse the probes, because a value is missing. It reports all open listeners at once. */}}
+{{/* Not empty if other pods could send passwords or tokens to a listener in clear text, and its attributes do not ask for that. */}}
+{{- define "sluice.exposesSecrets" -}}
+{{- $mechanisms := toString .saslMechanisms | upper -}}
+{{- $passwords := and (or .saslUsersFile .saslPlugin) (or (not .saslMechanisms) (contains "PLAIN" $mechanisms)) -}}
+{{- $stated := or (not (kindIs "invalid" .requireSsl)) (include "sluice.isTrue" .allowInsecure) -}}
+{{- if and (or $passwords .oauthProvider) (not (or .sslProfile $stated (include "sluice.isLoopback" .))) }}yes{{ end -}}
+{{- end }}
+
+{{/*
+Fails if a listener would be open, would take secrets in clear text, or would refuse the probes, because a value is missing. It reports
+all listeners of the first two kinds at once.
+*/}}
 {{- define "sluice.validateListeners" -}}
 {{- $site := include "sluice.tokens" . -}}
 {{- $mesh := "mesh.secretName, or mesh.tls=true if you have cert-manager" -}}
 {{- $logins := dict "routers" $mesh "edge-routers" $mesh "clients" (print "users.secretName" (and $site " or mesh.join.clients=true")) -}}
 {{- $open := dict -}}
+{{- $clearText := dict -}}
 {{- range $kind := ternary (list "router" "edge") (list "router") (not (empty .Values.edge.replicas)) -}}
   {{- range $name, $listener := include "sluice.listeners" (dict "root" $ "kind" $kind) | fromJson -}}
     {{- $path := print (ternary "edge." "" (eq $kind "edge")) "listeners." $name -}}
@@ -72,14 +84,19 @@ undecided
       {{- $login := get $logins $name | default (print $path ".saslUsersFile") -}}
       {{- $_ := set $open $name (printf "  %s: set %s; to leave it open, set %s.allowInsecure=true" $name $login $path) -}}
     {{- end -}}
+    {{- if and (include "sluice.exposesSecrets" $listener) (not (hasKey $clearText $name)) -}}
+      {{- $tls := ternary "tls.secretName, or tls.issuer.name if you have cert-manager" (print $path ".sslProfile") (eq $name "clients") -}}
+      {{- $_ := set $clearText $name (printf "  %s: set %s; if you trust the network, set %s.requireSsl=false" $name $tls $path) -}}
+    {{- end -}}
     {{- if and (eq $name "health") $listener.sslProfile (kindIs "invalid" $listener.requireSsl) (not (include "sluice.isTrue" $listener.allowInsecure)) -}}
       {{- fail (printf "%[1]s would refuse the probes and the PodMonitor, which use plain HTTP: set %[1]s.requireSsl=false, or set it to true and give readinessProbe and livenessProbe the scheme HTTPS" $path) -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}
-{{- with $open -}}
-{{- fail (printf "any pod could connect to these listeners without a login:\n%s\n\"sluice guide kubernetes\" shows how to create the Secrets" (values . | sortAlpha | join "\n")) -}}
-{{- end -}}
+{{- $faults := list -}}
+{{- with $open }}{{ $faults = concat $faults (list "any pod could connect to these listeners without a login:") (values . | sortAlpha) }}{{ end -}}
+{{- with $clearText }}{{ $faults = concat $faults (list "these listeners would take passwords or tokens in clear text:") (values . | sortAlpha) }}{{ end -}}
+{{- with $faults }}{{ fail (printf "%s\n\"sluice guide kubernetes\" shows how to create the Secrets" (join "\n" .)) }}{{ end -}}
 {{- end }}
 
 {{/* The ports of the user's own listeners that other pods can reach, by name, as YAML. It takes root and kind. */}}

@@ -28,6 +28,7 @@ connector:
   saslUsername: u
   saslPassword: pass:secret # this is no part of it
   verifyHostname: no
+  allowInsecure: yes
   stripAnnotations: no
 address:
   - prefix: /orders/

@@ -46,6 +46,15 @@ func (a *Address) CheckInside(outer *Address) error {
 		spelling(a.Prefix, a.Pattern), kind, spelling(outer.Prefix, outer.Pattern), harm, setting)
 }
 
+// CheckAmongTopics is CheckInside for a section that has no other around it, at a router whose defaultDistribution is topic.
+func (a *Address) CheckAmongTopics() error {
+	if a.DecidesDistribution() {
+		return nil
+	}
+	return fmt.Errorf("%s does not inherit defaultDistribution: topic, so subscribers would compete for its messages; "+
+		"add distribution: topic, or distribution: balanced if that is intended", spelling(a.Prefix, a.Pattern))
+}
+
 // CheckAround is CheckInside for a new section a and an existing one, which may or may not be inside it.
 func (a *Address) CheckAround(inner *Address) error {
 	if inner.DecidesDistribution() {
@@ -62,7 +71,9 @@ func (a *Address) CheckAround(inner *Address) error {
 // checkNestedSections applies CheckInside to each address section, and warns of one that drops another setting of a work queue.
 func (b *builder) checkNestedSections() {
 	c := b.config
-	if !slices.ContainsFunc(c.Addresses, func(a Address) bool { return a.SetsWorkQueue() || a.Distribution == Topic }) {
+	mayEnclose := func(a Address) bool { return a.SetsWorkQueue() || a.Distribution == Topic }
+	topicByDefault := c.Router.DefaultDistribution == Topic
+	if !topicByDefault && !slices.ContainsFunc(c.Addresses, mayEnclose) {
 		return
 	}
 	sections := c.addressTree()
@@ -72,12 +83,13 @@ func (b *builder) checkNestedSections() {
 		outer, found := sections.Match(a.Sample())
 		sections.Insert(a.Match, a)
 		if !found {
+			if err := a.CheckAmongTopics(); topicByDefault && err != nil {
+				b.refuseBalanced(a, err, "those without a section", c.Router.Pos)
+			}
 			continue
 		}
 		if err := a.CheckInside(outer); err != nil {
-			why := fmt.Sprintf("these addresses stay balanced, unlike the others of %s, and JMS clients cannot use them as topics", spelling(outer.Prefix, outer.Pattern))
-			repair := &Repair{Pos: a.Pos, Add: "distribution: balanced", Why: why, Secure: true}
-			b.refuseUnsafe(Problem{Pos: a.Pos, Text: err.Error(), Repair: repair}, a.Pos, outer.Pos)
+			b.refuseBalanced(a, err, "the others of "+spelling(outer.Prefix, outer.Pattern), outer.Pos)
 			continue
 		}
 		setting := droppedOrder(outer, a, b.addresses[i])
@@ -86,6 +98,14 @@ func (b *builder) checkNestedSections() {
 				setting, spelling(outer.Prefix, outer.Pattern), refer(a.Pos, outer.Pos), spelling(a.Prefix, a.Pattern))
 		}
 	}
+}
+
+// refuseBalanced reports a section whose addresses would differ from others without saying so. The position is that of the
+// setting that applies to those others.
+func (b *builder) refuseBalanced(a *Address, err error, others string, setting Position) {
+	why := fmt.Sprintf("these addresses stay balanced, unlike %s, and JMS clients cannot use them as topics", others)
+	repair := &Repair{Pos: a.Pos, Add: "distribution: balanced", Why: why, Secure: true}
+	b.refuseUnsafe(Problem{Pos: a.Pos, Text: err.Error(), Repair: repair}, a.Pos, setting)
 }
 
 // deadLetterSection returns the section that applies to the dead letters of a queue, or nil.

@@ -94,3 +94,19 @@ func TestRunningRouterMayHaveAnUnsafeSection(t *testing.T) {
 		}
 	}
 }
+
+func TestSectionsBesideADefaultOfTopic(t *testing.T) {
+	for sections, refused := range map[string]bool{
+		"{prefix: big, wholeBytes: 64Mi}":                                      true,
+		"{prefix: big, wholeBytes: 64Mi, distribution: topic}":                 false,
+		"{prefix: big, distribution: balanced}":                                false,
+		"{prefix: jobs, workQueue: yes}":                                       false,
+		"{pattern: $share/archive/news}":                                       false,
+		"{prefix: rpc, distribution: closest}, {prefix: rpc/big, priority: 9}": false,
+	} {
+		_, problems := LoadText("a.yaml", "router: {defaultDistribution: topic}\naddress: ["+sections+"]", Options{})
+		if got := problems.Error(); strings.Contains(got, "does not inherit defaultDistribution") != refused || (!refused && got != "") {
+			t.Errorf("%s: %s", sections, got)
+		}
+	}
+}

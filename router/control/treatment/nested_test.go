@@ -35,3 +35,13 @@ func TestCreateRefusesAnUndecidedSectionInsideATopicOrQueue(t *testing.T) {
 		}
 	}
 }
+
+func TestCreateRefusesAnUndecidedSectionAmongTopics(t *testing.T) {
+	section := load(t, "address {\nprefix: big\npriority: 9\n}\n").Addresses[0]
+	for distribution, refused := range map[string]bool{"topic": true, "multicast": false, "balanced": false} {
+		rules := FromConfig(load(t, "router {\ndefaultDistribution: "+distribution+"\n}\n"))
+		if _, err := rules.CreateAddress(section); (err != nil) != refused {
+			t.Errorf("%s: %v", distribution, err)
+		}
+	}
+}

@@ -106,7 +106,7 @@ func TestDriftOptions_WholeBytes(t *testing.T) {
 
 // A subscription has the limits of its topic, and never those of a section for queues.
 func TestRules_TopicsAndSubscriptions(t *testing.T) {
-	r := FromConfig(load(t, "router {\ndefaultDistribution: topic\n}\naddress {\nprefix: t\ndistribution: topic\npriority: 1\n}\naddress {\nprefix: q\npriority: 2\n}\n"))
+	r := FromConfig(load(t, "router {\ndefaultDistribution: topic\n}\naddress {\nprefix: t\ndistribution: topic\npriority: 1\n}\naddress {\nprefix: q\ndistribution: balanced\npriority: 2\n}\n"))
 	hidden := func(s subscription.Spec) address.Address {
 		return address.Address{Class: address.Mobile, Text: s.Name()}
 	}

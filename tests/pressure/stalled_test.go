@@ -41,6 +41,9 @@ func stallStreams(t *testing.T, config string, frameSize, maxBuffers int64) {
 		receiver(t, in.MustSession(), address, raw.ReceiverOptions{Credit: 10})
 		in.Pause()
 		c := dial(t, b.Addr(), raw.Options{})
+		if got := int64(c.Remote().MaxFrameSize); got != frameSize {
+			t.Fatalf("the router takes frames of %d bytes, want %d", got, frameSize)
+		}
 		out := sender(t, c.MustSession(), address, raw.SenderOptions{})
 		conns = append(conns, c, in)
 		wg.Go(func() {
@@ -66,8 +69,9 @@ func stallStreams(t *testing.T, config string, frameSize, maxBuffers int64) {
 	if windows > streams*window || staged > limit {
 		t.Errorf("%s in sessions and %s in all stages, want at most %s and %s", mib(windows), mib(staged), mib(streams*window), mib(limit))
 	}
-	if windows <= streams*window/2 {
-		t.Errorf("only %s in sessions, so the frames are smaller than %d bytes", mib(windows), frameSize)
+	// Without paced writes, the receiver's socket takes megabytes, so the stream stalls at any point of a later window.
+	if windows <= streams*window/2 && !harness.Portable {
+		t.Errorf("only %s in sessions, so the first windows have fewer than 256 frames of %d bytes", mib(windows), frameSize)
 	}
 	b.CheckBuffers(t, maxBuffers)
 	rig.RecordMemory(t, "peak RSS", s.Peak)

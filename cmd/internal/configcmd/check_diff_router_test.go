@@ -222,6 +222,26 @@ func TestDiffOfAnOmittedWholeBytes(t *testing.T) {
 	}
 }
 
+// An explicit connectionPerClient: no lets clients share tokens at $cbs, so adding or removing it is a change.
+func TestDiffOfAnOmittedConnectionPerClient(t *testing.T) {
+	home.New(t)
+	t.Chdir(t.TempDir())
+	const file = "listener: {name: in, host: 127.0.0.1, port: 0}\nconnector: {name: b, host: 127.0.0.1, port: 1, role: route-container, %s}"
+	const shared = "connectionPerClient: no"
+	for _, c := range []struct{ running, file, want string }{
+		{"", "", "nothing would change"},
+		{shared, shared, "nothing would change"},
+		{"", shared, "changes connectionPerClient"},
+		{shared, "", "changes connectionPerClient"},
+	} {
+		url := startRouter(t, fmt.Sprintf(file, c.running))
+		must(t, os.WriteFile("new.yaml", fmt.Appendf(nil, file, c.file), 0o600))
+		if got := runCommand(t, "check --diff "+url+" --timeout 1m --connect-timeout 1m new.yaml"); !regexp.MustCompile(c.want).MatchString(got) {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
 // The router reports the defaults that it has chosen for a listener, which are no change.
 func TestDiffOfClientDefaults(t *testing.T) {
 	home.New(t)

@@ -60,10 +60,6 @@ func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (
 	if !reportsOmissions {
 		adoptOmissions(running, cfg)
 	}
-	// Management shows an omitted connectionPerClient as false, which is not the same as a file that says so.
-	inCommon(running.Connectors, cfg.Connectors, (*config.Connector).Key, func(old, now *config.Connector) {
-		old.SharedTokens = old.SharedTokens && now.SharedTokens
-	})
 	return running, managed, digests, nil
 }
 
@@ -73,6 +69,9 @@ func adoptOmissions(running, cfg *config.Config) {
 	inCommon(running.Addresses, cfg.Addresses, func(a *config.Address) string { return a.Match.String() }, func(old, now *config.Address) {
 		old.DistributionOmitted = old.Distribution == config.Balanced && now.DistributionOmitted
 		old.StreamAll = old.WholeBytes == 0 && now.StreamAll
+	})
+	inCommon(running.Connectors, cfg.Connectors, (*config.Connector).Key, func(old, now *config.Connector) {
+		old.SharedTokens = !old.ConnectionPerClient && now.SharedTokens
 	})
 	inCommon(running.Listeners, cfg.Listeners, (*config.Listener).Key, func(old, now *config.Listener) {
 		old.MaxFrameSizeOmitted = old.MaxFrameSize == config.DefaultFrameSize && now.MaxFrameSizeOmitted
@@ -102,7 +101,7 @@ func settings(e *schema.Entity, names []string, row []any) map[string]any {
 			given[name] = v
 		}
 	}
-	for _, name := range []string{"distribution", "maxFrameSize", "wholeBytes"} {
+	for _, name := range []string{"connectionPerClient", "distribution", "maxFrameSize", "wholeBytes"} {
 		if i := slices.Index(names, name+"Omitted"); i >= 0 && i < len(row) && row[i] == true {
 			delete(given, name)
 		}

@@ -33,6 +33,7 @@ func (d *Desk) connectorKind() *kind {
 			return map[string]any{
 				"fixedLimits": orNil(c.Fixed.String()), "failoverUrls": orNil(strings.Join(c.FailoverURLs, ", ")),
 				"connectionStatus": orNil(c.Status), "connectionMsg": orNil(c.Message), "remoteContainer": orNil(c.RemoteContainer),
+				"connectionPerClientOmitted": !c.ConnectionPerClient && !c.SharedTokens,
 			}
 		},
 	}.kind(d)

@@ -59,6 +59,10 @@ func (s *suite) compare(t *testing.T, sc scenario) {
 			want[key] = "0-1"
 		}
 	}
+	// It closes a connection whose client ID is in use, and the client's ExceptionListener may hear of that. A router closes none.
+	if want["second client"] == "threw InvalidClientIDException" && want["exceptions"] == "[JmsConnectionFailedException]" {
+		want["exceptions"] = "[]"
+	}
 	for _, p := range routedPaths {
 		if p.noBroker && sc.needsBroker() || testing.Short() && p.name != "mesh" {
 			continue

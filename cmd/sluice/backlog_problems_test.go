@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 	"testing"
@@ -120,7 +119,6 @@ func TestDeadLettersAreOneProblem(t *testing.T) {
 
 func TestSendersAtAllRoutersAreCounted(t *testing.T) {
 	commandtest.StartSignalHandling()
-	reports := make(map[string]json.RawMessage)
 	synctest.Test(t, func(t *testing.T) {
 		p := newPlant(t, true, "")
 		defer p.close()
@@ -129,14 +127,10 @@ func TestSendersAtAllRoutersAreCounted(t *testing.T) {
 		}
 		time.Sleep(30 * time.Second)
 		p.wantOneEntry("1 sender waits at router A", "2 senders wait at router B", "1 sender waits at router E")
-		for _, router := range []string{"A", "B", "E"} {
-			out, _ := p.sluice(router, "manage", "query", "--type", "problem")
-			reports[router] = json.RawMessage(out)
+		if got := p.problems("A"); len(got) != 3 {
+			t.Errorf("stat lists %q, want the reports of three routers", got)
 		}
 	})
-	if got := listedInConsole(t, reports); len(got) != 3 {
-		t.Errorf("the console lists %q, want the reports of three routers", got)
-	}
 }
 
 // A worker finishes a job a second. One producer sends 20 jobs at once, and another one as the row says.

@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"math"
 	"net"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -103,7 +100,7 @@ var incidents = []incident{
 
 func healthyWorker(p *plant) { p.work(0, false) }
 
-// The first problem is the root cause, and "sluice stat", the console and "sluice send" name the same one.
+// The first problem is the root cause, and "sluice stat" and "sluice send" name the same one.
 func TestFirstProblem(t *testing.T) {
 	slow.Matrix(t, 6)
 	commandtest.StartSignalHandling()
@@ -115,17 +112,14 @@ func TestFirstProblem(t *testing.T) {
 				}
 				t.Run(fmt.Sprint(i.name, "/", topology, "/", size), func(t *testing.T) {
 					slow.Cell(t)
-					var reports map[string]json.RawMessage
-					synctest.Test(t, func(t *testing.T) { reports = i.run(t, topology == "mesh", size, want) })
-					wantFirstInConsole(t, reports, want)
+					synctest.Test(t, func(t *testing.T) { i.run(t, topology == "mesh", size, want) })
 				})
 			}
 		}
 	}
 }
 
-// run returns the problems of each router that the producer's router can reach.
-func (i incident) run(t *testing.T, mesh bool, size, want string) map[string]json.RawMessage {
+func (i incident) run(t *testing.T, mesh bool, size, want string) {
 	p := newPlant(t, mesh, i.denied)
 	defer p.close()
 	i.before(p)
@@ -152,12 +146,6 @@ func (i incident) run(t *testing.T, mesh bool, size, want string) map[string]jso
 	if _, said := p.sluice(p.producerAt, "send", "jobs", "--size", size, "--timeout", "5"); !strings.Contains(said, heading) {
 		t.Errorf("send says %q, want %q", said, heading)
 	}
-	reports := make(map[string]json.RawMessage)
-	for _, q := range problems {
-		out, _ := p.sluice(q.Router, "manage", "query", "--type", "problem")
-		reports[q.Router] = json.RawMessage(out)
-	}
-	return reports
 }
 
 // A site's first send to a forbidden address names the refusal, unless the address is used within the site.
@@ -331,7 +319,6 @@ func TestSendOfDurableJobWithoutWorker(t *testing.T) {
 // Every router that holds jobs is listed, the largest backlog first, and the table has one entry for them.
 func TestEveryBacklogIsListed(t *testing.T) {
 	commandtest.StartSignalHandling()
-	var reports map[string]json.RawMessage
 	synctest.Test(t, func(t *testing.T) {
 		p := newPlant(t, true, "")
 		defer p.close()
@@ -344,11 +331,8 @@ func TestEveryBacklogIsListed(t *testing.T) {
 		}
 		time.Sleep(30 * time.Second)
 		var got []string
-		reports = make(map[string]json.RawMessage)
 		for _, q := range p.problems("A") {
 			got = append(got, fmt.Sprint(q.Router, q.Waiting))
-			out, _ := p.sluice(q.Router, "manage", "query", "--type", "problem")
-			reports[q.Router] = json.RawMessage(out)
 		}
 		if want := []string{"B40", "F30", "A20", "E10"}; !slices.Equal(got, want) {
 			t.Errorf("the backlogs are %q, want %q", got, want)
@@ -357,9 +341,6 @@ func TestEveryBacklogIsListed(t *testing.T) {
 			t.Errorf("want one entry, which includes the second backlog:\n%s", text)
 		}
 	})
-	if got := listedInConsole(t, reports); len(got) != 4 || got[0].Waiting != 40 {
-		t.Errorf("the console lists %q, want all four with the largest first", got)
-	}
 }
 
 // A plant is the router A alone, or the edge router E at the hub A with a second interior router B, in fake time.
@@ -519,41 +500,4 @@ func decodeProblems(t *testing.T, lines string) (list []listedProblem) {
 		list = append(list, q)
 	}
 	return list
-}
-
-// consoleDriver gives the console's module the routers' reports, and prints its list.
-const consoleDriver = `
-import { readFileSync } from "node:fs";
-import { rootCauses, worstFirst } from "./problems.mjs";
-const reports = Object.entries(JSON.parse(readFileSync(0, "utf8"))).flatMap(([router, list]) => list.map((p) => ({ ...p, router })));
-for (const p of rootCauses(worstFirst(reports))) console.log(JSON.stringify(p));
-`
-
-// listedInConsole runs the console's own code on the reports. It ends the test if Node is not installed.
-func listedInConsole(t *testing.T, reports map[string]json.RawMessage) []listedProblem {
-	node, err := exec.LookPath("node")
-	if err != nil {
-		slow.Missing(t, "node")
-	}
-	module, err1 := os.ReadFile("../../router/control/web/console/page/problems.js")
-	input, err2 := json.Marshal(reports)
-	dir := t.TempDir()
-	for _, err := range []error{err1, err2, os.WriteFile(filepath.Join(dir, "problems.mjs"), module, 0o600)} {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	cmd := exec.Command(node, "--input-type=module", "--eval", consoleDriver)
-	cmd.Dir, cmd.Stdin, cmd.Stderr = dir, strings.NewReader(string(input)), t.Output()
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return decodeProblems(t, string(out))
-}
-
-func wantFirstInConsole(t *testing.T, reports map[string]json.RawMessage, want string) {
-	if got := listedInConsole(t, reports); len(got) == 0 || got[0].String() != want {
-		t.Errorf("the console lists %q, want %q first", got, want)
-	}
 }

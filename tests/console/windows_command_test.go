@@ -15,7 +15,8 @@ func TestCommandsOnWindows(t *testing.T) {
 	const script = `Object.defineProperty(navigator, "userAgent", { value: %q, configurable: true }), window.shown = "",
 		import("/console/problems.js").then(async ({ findProblems }) => {
 			const roster = { changed: () => false, silent: () => [] };
-			const page = { management: { roster, each: () => [{ router: { id: "A" }, result: [{ command: %q }] }] } };
+			const each = ([router]) => [router.id === "A" ? { router, result: [{ command: %q }] } : { router, error: new Error("no triage") }];
+			const page = { routers: [{ id: "A" }], management: { roster, each } };
 			await findProblems(page);
 			window.shown = page.problems[0].command;
 		}), true`

@@ -5,70 +5,67 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"time"
 
 	"sluice/cmd/internal/management"
+	"sluice/cmd/internal/platform"
 	"sluice/router/address/subscription"
 	"sluice/router/control/measure"
 	"sluice/router/control/schema"
+	"sluice/router/control/triage"
 )
 
-// rootCauses removes the problems that repeat the cause of an earlier one, or that another problem explains. The console
-// has the same rules (problems.js).
-//
-// A partial report is no repetition, and replaces the reports of its cause that are not partial. A missing receiver is listed
-// even when another problem may explain it, but after that problem.
-func rootCauses(problems []*item) (roots []*item) {
-	explained := make(map[string]bool)
-	listed := make(map[string]bool)
-	for _, i := range problems {
-		for _, cause := range i.problem.explains {
-			explained[cause] = explained[cause] || cause != i.problem.cause
-		}
-		if i.problem.partial {
-			listed[i.problem.cause] = true
-		}
-	}
-	var effects []*item
-	for _, i := range problems {
-		p := i.problem
-		switch {
-		case p.cause != "" && listed[p.cause] && !p.partial:
-		case !explained[p.cause]:
-			roots = append(roots, i)
-		case p.kind == measure.NoReceivers:
-			effects = append(effects, i)
-		}
-		listed[p.cause] = true
-	}
-	return append(roots, effects...)
+// A problem is a row of "stat problems".
+type problem struct {
+	triage.Report
+	advice, command string
 }
 
-// accountsFor reports whether p is the effect itself, or its cause.
-func (p *problem) accountsFor(effect *problem) bool {
-	if p == effect || (p.kind == measure.LostRouter && effect.follows(p)) {
-		return true
+func problemOf(r *Record) *problem {
+	integer := func(attribute string) int64 {
+		n, _ := r.number(attribute)
+		return int64(n)
 	}
-	return effect.cause != "" && (p.cause == effect.cause || slices.Contains(p.explains, effect.cause))
+	p := &problem{advice: r.text("advice"), command: r.text("command"), Report: triage.Report{
+		Router: r.Router, Kind: measure.ProblemKind(r.text("kind")), Heading: r.text("heading"), Text: r.text("text"),
+		Critical: r.yes("critical"), Partial: r.yes("partial"), Rank: integer("rank"), Since: integer("since"), Waiting: integer("waiting"),
+		Cause: r.text("cause"), Explains: r.texts("explains"), Address: r.text("address"), Subject: r.text("subject"),
+	}}
+	if id, ok := r.number("connectionId"); ok {
+		p.Connection = strconv.FormatUint(uint64(id), 10)
+	}
+	return p
+}
+
+// diagnosis returns what a waiting sender is told.
+func (p *problem) diagnosis() string {
+	switch p.Kind {
+	case measure.AbsentSubscription: // the wait is deliberate, so the sender is told how to end it
+		return "Subscription without a worker: " + p.Text + ". " + p.advice + ": " + platform.LocalCommand(p.command)
+	case measure.DeadLetters: // the sender has already been told what the heading says
+		return "Dead letters: " + p.Text
+	}
+	return p.Heading + ": " + p.Text
 }
 
 // concerns reports whether p is about an address, or about a named subscription that gets the messages of that address.
 func (p *problem) concerns(address string) bool {
-	s, named := subscription.ParsePublic(p.address)
-	return p.address == address || (named && s.Address != "" && s.Matches(address))
+	s, named := subscription.ParsePublic(p.Address)
+	return p.Address == address || (named && s.Address != "" && s.Matches(address))
 }
 
 // blocks reports whether p can make a sender to its address wait now. connection is the number of that sender's connection.
 // Past losses, refusals of other clients and the like cannot.
 func (p *problem) blocks(connection string) bool {
-	switch p.kind {
+	switch p.Kind {
 	case measure.NoReceivers, measure.AbsentSubscription, measure.StuckReceiver, measure.StuckGroup, measure.SlowSubscriber,
 		measure.WaitingStream, measure.RedeliveryQuota, measure.SlowFilters, measure.FailingAutoLink, measure.RefusedTopic, measure.WrongSpelling:
 		return true
 	case measure.FullAddress, measure.UnsettledLimit: // with a connection, they are limits of one sender
-		return p.connection == "" || p.connection == connection
+		return p.Connection == "" || p.Connection == connection
 	case measure.FailingMessages: // with a cause, it only counts the outcomes that senders have had
-		return p.cause == ""
+		return p.Cause == ""
 	}
 	return false
 }
@@ -79,16 +76,19 @@ func (p *problem) blocks(connection string) bool {
 func Diagnose(ctx context.Context, routers []Router, address, connection string) (string, error) {
 	var all []*item
 	look := &Look{Options: Options{View: Problems, Format: JSON}, Out: io.Discard}
-	look.everyProblem = func(sorted []*item) { all = slices.Clone(sorted) }
+	look.everyProblem = func(items []*item) []*item {
+		all = items
+		return nil
+	}
 	if err := look.Run(ctx, routers); err != nil {
 		return "", err
 	}
 	effects := slices.DeleteFunc(slices.Clone(all), func(i *item) bool {
 		return !i.problem.concerns(address) || !i.problem.blocks(connection)
 	})
-	for _, root := range rootCauses(all) {
-		if slices.ContainsFunc(effects, func(i *item) bool { return root.problem.accountsFor(i.problem) }) {
-			return management.Printable(root.problem.summary), nil
+	for _, root := range look.listProblems(all) {
+		if slices.ContainsFunc(effects, func(i *item) bool { return root.problem.AccountsFor(&i.problem.Report) }) {
+			return management.Printable(root.problem.diagnosis()), nil
 		}
 	}
 	return "", nil

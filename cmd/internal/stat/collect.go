@@ -46,9 +46,7 @@ type collector struct {
 	asked   bool                  // for this order
 	limit   int                   // rows; 0: all
 	latest  bool                  // the limit means the last ones
-	causes  bool                  // rows are problems
-	fold    func([]*item) []*item // shortens them for a person; may be nil
-	inspect func([]*item)         // sees all problems, sorted; may be nil
+	arrange func([]*item) []*item // of problems: orders and groups them before they are sorted; nil in other views
 	emit    func(*item) error
 
 	items   []*item
@@ -63,7 +61,7 @@ func (c *collector) add(i *item) (bool, error) {
 	switch {
 	case c.streams:
 		return c.pass(i)
-	case c.latest, c.causes: // a router has few
+	case c.latest, c.arrange != nil: // a router has few
 		c.items = append(c.items, i)
 		return true, nil
 	case c.limit > 0 && len(c.order) == 0:
@@ -111,17 +109,11 @@ func (c *collector) finish() error {
 	if c.streams {
 		return nil
 	}
-	slices.SortStableFunc(c.items, c.order.compare)
-	if c.causes {
-		if c.inspect != nil {
-			c.inspect(c.items)
-		}
-		c.items = rootCauses(c.items)
-		if c.fold != nil {
-			c.items = c.fold(c.items)
-		}
+	if c.arrange != nil {
+		c.items = c.arrange(c.items)
 		c.seen = len(c.items)
 	}
+	slices.SortStableFunc(c.items, c.order.compare)
 	if c.limit > 0 && len(c.items) > c.limit {
 		if c.latest {
 			c.items = c.items[len(c.items)-c.limit:]

@@ -95,9 +95,9 @@ type Look struct {
 	before, tally *tally
 	block         func(*Record, *Options) []string // of the view
 	fresh         func(router string, p *management.Page)
-	everyProblem  func(sorted []*item) // if not nil, it gets the problems before repetitions and effects are removed
-	goesOn        bool                 // no heading: rows have been shown before
-	height        int                  // rows of a table that are shown; 0: all
+	everyProblem  func([]*item) []*item // if not nil, it gets all problems in place of listProblems
+	goesOn        bool                  // no heading: rows have been shown before
+	height        int                   // rows of a table that are shown; 0: all
 	at            time.Time
 }
 
@@ -202,10 +202,15 @@ func (v *View) explain(err error) error { return unsupported(err, v.unknown) }
 // unsupported replaces the error of a router that does not know an entity type with text, unless that is empty.
 func unsupported(err error, text string) error {
 	var refused *management.StatusError
-	if text != "" && errors.As(err, &refused) && (refused.Code == 400 || refused.Code == 404 || refused.Code == 501) {
+	if text != "" && errors.As(err, &refused) && meansUnknown(refused) {
 		return &Unsupported{text}
 	}
 	return err
+}
+
+// meansUnknown reports whether a router has refused a query because it does not know the entity type or an attribute.
+func meansUnknown(refused *management.StatusError) bool {
+	return refused.Code == 400 || refused.Code == 404 || refused.Code == 501
 }
 
 // Unsupported says that a router does not have what a view shows.
@@ -321,7 +326,10 @@ func (l *Look) sortTitles(v *View) []string {
 	switch {
 	case l.Sort != "":
 		titles = append([]string{l.Sort}, titles...)
-	case l.Named && (v.latest || v.causes): // cause and effect may be at two routers
+	case v.causes && !l.Reverse:
+		return nil // package triage has sorted them
+	case v.causes:
+	case l.Named && v.latest: // cause and effect may be at two routers
 		titles = append(slices.Clone(titles), routerTitle)
 	case l.Named && titles != nil && v.top == 0:
 		titles = append([]string{routerTitle}, titles...)
@@ -358,15 +366,18 @@ func (l *Look) sorted(v *View, served map[string]bool) (order, error) {
 
 // collector returns one that knows how many rows are shown.
 func (l *Look) collector(v *View) *collector {
-	c := &collector{asked: l.Sort != "" || l.Reverse || l.height > 0, limit: l.Limit, latest: v.latest && !l.Reverse, causes: v.causes, inspect: l.everyProblem}
+	c := &collector{asked: l.Sort != "" || l.Reverse || l.height > 0, limit: l.Limit, latest: v.latest && !l.Reverse}
 	if c.asked = c.asked || v.top > 0 || v.causes; c.limit == 0 && !l.Wide {
 		c.limit = v.top
 	}
 	if l.height > 0 && !v.list && (c.limit == 0 || l.height < c.limit) {
 		c.limit = l.height
 	}
-	if v.causes && l.Format == Table && !l.Wide {
-		c.fold = l.foldProblems
+	if v.causes {
+		c.arrange = l.listProblems
+	}
+	if l.everyProblem != nil {
+		c.arrange = l.everyProblem
 	}
 	return c
 }

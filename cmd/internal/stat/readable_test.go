@@ -3,6 +3,7 @@ package stat
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -68,6 +69,33 @@ func TestProblemsWorstFirst(t *testing.T) {
 	a.Tables["problem"] = rows(problem("Login", false, int32(20)), problem("Backlog", true, int32(3), "cause", "backlog"), problem("Lost", true, int32(1), "cause", "lost"), problem("Other", false, int32(21)))
 	b.Tables["problem"] = rows(problem("Lost", true, int32(1), "cause", "lost"), problem("Stuck \u202e", true, int32(2), "explains", []any{"backlog"}))
 	golden(t, "problems-order", shownBy(t, Options{View: Problems, Named: true, Width: 40}, a, b))
+}
+
+// An entry keeps the remedy of each client and of each effect. Programs still get a row for each.
+func TestProblemsOfOneAddressAreOneEntry(t *testing.T) {
+	problem := func(kind measure.ProblemKind, text, advice, command string) map[string]any {
+		return map[string]any{"kind": string(kind), "rank": int32(slices.Index(measure.ProblemKinds, kind)), "address": "jobs",
+			"heading": strings.ReplaceAll(string(kind), "-", " "), "since": int64(1_700_000_000), "text": text, "advice": advice, "command": command}
+	}
+	a, b := sluice(), sluice()
+	a.Tables["problem"] = rows(problem(measure.DeadLetters, "3 jobs have failed", "Read them", "sluice receive failed"),
+		problem(measure.StuckReceiver, "worker 1 hangs", "Close it", "sluice manage close 1"))
+	b.Tables["problem"] = rows(problem(measure.StuckReceiver, "worker 2 hangs", "Close it", "sluice manage close 2 --router B"))
+	golden(t, "problems-grouped", shownBy(t, Options{View: Problems, Named: true, Width: 100}, a, b))
+	for _, c := range []struct {
+		options Options
+		want    string
+	}{
+		{Options{}, "123"}, {Options{Reverse: true}, "312"}, {Options{Sort: "router"}, "132"},
+	} {
+		o := c.options
+		o.View, o.Named, o.Format = Problems, true, CSV
+		var got strings.Builder
+		for _, match := range regexp.MustCompile(`(\d) (hangs|jobs)`).FindAllStringSubmatch(shownBy(t, o, a, b), -1) {
+			got.WriteString(match[1])
+		}
+		sameValues(t, fmt.Sprintf("%+v", c.options), c.want, got.String())
+	}
 }
 
 func TestProblemsFold(t *testing.T) {

@@ -167,7 +167,7 @@ func TestSenderWaitNamesTheConnection(t *testing.T) {
 }
 
 func TestExampleOfAProblem(t *testing.T) {
-	got := []string{problemOf(recordOf()).example, problemOf(recordOf("subject", "q", "waiting", int64(3))).example}
+	got := []string{example(&problemOf(recordOf()).Report), example(&problemOf(recordOf("subject", "q", "waiting", int64(3))).Report)}
 	sameValues(t, "examples", []string{"router A", `"q" (3 waiting at A)`}, got)
 }
 

@@ -27,8 +27,6 @@ func TestValuesDerivedFromAttributes(t *testing.T) {
 		{authentication(recordOf("isAuthenticated", true, "user", "alice", "sasl", "PLAIN")), "alice(PLAIN)"},
 		{changed(recordOf("lastTopoChange", int64(0))), nil},
 		{changed(recordOf("lastTopoChange", time.Now().Add(time.Hour).Unix())), 0.0},
-		{causeOf(recordOf("kind", "lost-router", "subject", "B", "cause", "c")), "c"},
-		{causeOf(recordOf("kind", "no-receivers", "text", "t")), ""},
 		{recordOf("explains", []any{"a", int32(1), "b"}).texts("explains"), []string{"a", "b"}},
 		{words(float32(1.5)), 1.5},
 		{words(map[string]any{"b": true, "a": nil, "c": int32(1000)}), "a=-, b=yes, c=1,000"},

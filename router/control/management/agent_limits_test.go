@@ -127,6 +127,7 @@ func TestEffectOfRequests(t *testing.T) {
 		"operation=QUERY":                                    "",
 		"operation=READ, type=connection":                    "",
 		"operation=GET-LOG":                                  "",
+		"operation=GET-PROBLEM-GROUPS":                       "",
 		"operation=GET-LOGINS":                               "alters",
 		"operation=CREATE":                                   "alters",
 		"operation=DELETE, type=listener":                    "alters",

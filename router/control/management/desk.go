@@ -84,19 +84,20 @@ func agent(typ string) bool {
 
 // nodeOperations are those on the agent itself.
 var nodeOperations = map[string]func(*Desk, *request) (*reply, error){
-	"QUERY":           (*Desk).query,
-	"GET-TYPES":       (*Desk).getTypes,
-	"GET-ATTRIBUTES":  (*Desk).getAttributes,
-	"GET-OPERATIONS":  (*Desk).getOperations,
-	"GET-ANNOTATIONS": (*Desk).getAnnotations,
-	"GET-MGMT-NODES":  (*Desk).getNodes,
-	"GET-SCHEMA":      (*Desk).getSchema,
-	"GET-JSON-SCHEMA": (*Desk).getJSONSchema,
-	"GET-LOG":         (*Desk).getLog,
-	"GET-LOGINS":      (*Desk).getLogins,
-	"GET-TRACE":       (*Desk).getTrace,
-	"REATTACH":        (*Desk).reattach,
-	"RELOAD":          (*Desk).reload,
+	"QUERY":              (*Desk).query,
+	"GET-TYPES":          (*Desk).getTypes,
+	"GET-ATTRIBUTES":     (*Desk).getAttributes,
+	"GET-OPERATIONS":     (*Desk).getOperations,
+	"GET-ANNOTATIONS":    (*Desk).getAnnotations,
+	"GET-MGMT-NODES":     (*Desk).getNodes,
+	"GET-SCHEMA":         (*Desk).getSchema,
+	"GET-JSON-SCHEMA":    (*Desk).getJSONSchema,
+	"GET-LOG":            (*Desk).getLog,
+	"GET-LOGINS":         (*Desk).getLogins,
+	"GET-PROBLEM-GROUPS": (*Desk).getProblemGroups,
+	"GET-TRACE":          (*Desk).getTrace,
+	"REATTACH":           (*Desk).reattach,
+	"RELOAD":             (*Desk).reload,
 }
 
 // answer does what a request asks for.

@@ -21,12 +21,14 @@
 // (selection.go), and continues it for the client's next page (cursor.go). What is
 // kept between requests is bounded and counts against the memory limit (retained.go).
 //
-// Four operations serve sluice's own commands and routers, and GET-OPERATIONS does not list them:
+// These operations serve sluice's own commands, console and routers, and GET-OPERATIONS does not list them:
 //
 //	GET-LOGINS       The reply is a JSON string with each connection's user, host, vhost, groups and listener.
 //	                 It needs the right to make changes.
 //	GET-ATTESTATION  The body is [nonce, bare request], the reply [certificate, signature]. See site_access.go.
 //	GET-ANNOTATIONS  With the property sluice.origin-of, the reply is [user, peer] of a client's request. See origin.go.
+//	GET-PROBLEM-GROUPS
+//	                 It sorts and groups the problem reports in its body for the console. See problem_groups.go.
 //	GET-TRACE        The body is a map with address, and optionally message (encoded), anonymous, user and limit.
 //	                 The reply has result (JSON), or state and questions. The client sends each {question} to its
 //	                 router, then {state, answers} to the first one; an answer is {answer} or {failure, status}.

@@ -290,8 +290,8 @@ export class Connection {
         return;
       }
       case ATTACH: {
-        const [name, handle, role, , , source, target, , , initialDeliveryCount] = f;
-        this.links.find((link) => link && link.name === name && link.role !== role)?.attached({ handle, source, target, initialDeliveryCount });
+        const [name, handle, role, , , source, target, , , initialDeliveryCount, maxMessageSize] = f;
+        this.links.find((link) => link && link.name === name && link.role !== role)?.attached({ handle, source, target, initialDeliveryCount, maxMessageSize });
         return;
       }
       case FLOW: {
@@ -423,6 +423,7 @@ class Link {
     if (!(this.role === RECEIVER ? f.source : f.target)) return; // refused: a detach follows
     if (this.dynamic) [this.address] = f.source.value;
     if (this.role === RECEIVER) this.count = f.initialDeliveryCount ?? 0;
+    this.maxMessageSize = f.maxMessageSize || Infinity; // the peer's limit
     this.begin();
     this.resolve(this);
   }

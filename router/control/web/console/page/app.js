@@ -6,9 +6,10 @@ import { askForLogin } from "./login.js";
 import { Management } from "./management.js";
 import { showMenu, tabs } from "./menu.js";
 import { fullName } from "./peers.js";
-import { findProblems, foldProblems } from "./problems.js";
+import { findProblems, findViewProblems, problemCount } from "./problems.js";
 import { oneOf } from "./selection.js";
 import { Traffic } from "./traffic.js";
+import { NO_PROBLEMS } from "./triage.js";
 import { enterVisit, restoreScroll } from "./visit.js";
 import problems from "./views/overview.js";
 import addresses from "./views/addresses.js";
@@ -44,6 +45,9 @@ const page = {
   routers: [],
   problems: [],
   reports: [],
+  meshProblems: NO_PROBLEMS,
+  viewProblems: NO_PROBLEMS,
+  unanswered: false,
   traffic: new Traffic(),
   view: null,
   /** What stands behind the name of the view in the page's address: an address, or what is searched. */
@@ -135,6 +139,7 @@ function navigate() {
     page.view?.leave?.(page);
     view.data = null;
     view.looks = 0;
+    page.viewProblems = NO_PROBLEMS;
     show(main, tabs(views, viewName(view)), h("p", { class: "empty" }, "Loading…"));
   }
   page.view = view;
@@ -147,7 +152,7 @@ function navigate() {
 const viewName = (view = page.view) => Object.keys(views).find((name) => views[name] === view);
 
 function menu() {
-  const count = foldProblems(page.problems).length;
+  const count = problemCount(page.meshProblems);
   showMenu(views, viewName(), count);
   document.title = visible(`${count ? `(${count}) ` : ""}${page.view?.title} – sluice ${page.management?.self ?? ""}`);
 }
@@ -171,6 +176,7 @@ async function run() {
       }
     } else if (!stale && performance.now() < rested) {
       await findProblems(page);
+      await findViewProblems(page);
       menu();
       page.draw();
     } else {
@@ -182,6 +188,7 @@ async function run() {
       const { view } = page;
       page.polled = Promise.all([findProblems(page), page.traffic.poll(page, view.focus?.(page))]);
       await Promise.all([page.polled, load(view)]);
+      await findViewProblems(page);
       await breath();
       menu();
       if (view === page.view) page.draw();
@@ -218,6 +225,7 @@ function login(user, reason) {
   page.view = null;
   page.problems = [];
   page.reports = [];
+  page.meshProblems = NO_PROBLEMS;
   ask.close();
   say("");
   show(who);

@@ -9,6 +9,7 @@ const TIMEOUT = 5000; // milliseconds
 const PROBE_WAIT = 1000; // milliseconds
 const PAGE = 500; // rows of one answer: what is read at once keeps the page waiting
 const MAX_READ = 20000; // rows of one list
+const MAX_REQUEST = 256 << 10; // bytes that a router's management accepts
 const SCHEMA_TTL = 300_000; // a router may be upgraded while the page is open
 
 export class Management {
@@ -35,17 +36,19 @@ export class Management {
     m.schemas = new Map();
     m.next = 0;
     m.replies = await m.connection.receive(null, 100, (reply) => {
-      const told = m.waiting.get(reply.properties.correlationId);
-      m.waiting.delete(reply.properties.correlationId);
-      told?.(reply);
+      m.waiting.get(reply.properties.correlationId)?.(reply);
     });
     m.self = m.connection.peer;
     return m;
   }
 
-  /** Asks a router and returns the body of its answer. */
-  async request(router, application, body = {}) {
-    const address = router.id !== this.self ? `amqp:/${router.edge ? "_edge" : "_topo/0"}/${router.id}/$management` : "$management";
+  /** @param {import("./types.js").Router} router */
+  #addressOf(router) {
+    return router.id !== this.self ? `amqp:/${router.edge ? "_edge" : "_topo/0"}/${router.id}/$management` : "$management";
+  }
+
+  /** @param {string} address */
+  async #sender(address) {
     if (!this.senders.has(address)) {
       const sender = this.connection.sender(address);
       sender.catch(() => this.senders.delete(address));
@@ -53,10 +56,25 @@ export class Management {
     }
     const sender = await this.senders.get(address);
     sender.onclose = () => this.senders.delete(address);
+    return sender;
+  }
+
+  /**
+   * Returns the size in bytes of the largest request that this user may send to a router.
+   * @param {import("./types.js").Router} router
+   * @returns {Promise<number>}
+   */
+  async maxRequestSize(router) {
+    return Math.min(MAX_REQUEST, (await this.#sender(this.#addressOf(router))).maxMessageSize);
+  }
+
+  /** Asks a router and returns the body of its answer. */
+  async request(router, application, body = {}) {
+    const address = this.#addressOf(router), sender = await this.#sender(address);
     const messageId = `${++this.next}`;
     const reply = await new Promise((resolve, reject) => {
       const late = setTimeout(() => { this.waiting.delete(messageId); this.silent.add(router.id); reject(new Error(`router ${router.id} does not answer`)); }, TIMEOUT);
-      const done = (settle) => (x) => { clearTimeout(late); settle(x); };
+      const done = (settle) => (x) => { clearTimeout(late); this.waiting.delete(messageId); settle(x); };
       this.waiting.set(messageId, done(resolve));
       sender.send(encodeMessage({
         properties: { messageId, to: address, replyTo: this.replies.address, correlationId: messageId }, application, body,

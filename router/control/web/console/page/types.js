@@ -12,11 +12,24 @@
  * @property {Router[]} routers
  * @property {Entity[]} problems one for each cause
  * @property {Entity[]} reports the problems of all routers
+ * @property {Triage} meshProblems the cards for all problems
+ * @property {Triage} viewProblems the cards for the problems that the current view has chosen
+ * @property {boolean} unanswered Some router has not listed its problems.
+ * @property {(View<any> & {data?: unknown}) | null} view
  * @property {string} argument What follows the view's name in the URL.
  * @property {Promise<unknown>} polled Resolves when problems and traffic are up to date.
  * @property {() => void} draw
  * @property {(connection: Entity) => Promise<void>} close
  * @property {(router: Router, identity: string) => Promise<void>} closeByNumber
+ */
+
+/**
+ * @typedef {object} Triage Problem reports, as the page's router has sorted and grouped them.
+ * @property {Entity[]} sorted all reports, worst first
+ * @property {Entity[]} roots those that are root causes
+ * @property {Entity[]} cards Each is the first report of a cause, with the attributes members, effects, folded and summaries.
+ * @property {string} notice Why the cards are incomplete, or "".
+ * @property {boolean} failed The reports are neither sorted nor grouped.
  */
 
 /**
@@ -39,6 +52,7 @@
  * @property {number} [every] Seconds between loads.
  * @property {(page: Page) => import("./selection.js").Selection} [focus] The addresses that it shows of a long list.
  * @property {(page: Page) => Promise<T>} load
+ * @property {(data: T, page: Page) => Entity[]} [problems] Chooses the reports of page.viewProblems.
  * @property {(data: T, page: Page) => Content} render
  */
 

@@ -59,6 +59,12 @@ export default {
     return { name, subscriptions, patterns, links: await loadLinks(page, linkRates, { address: name, patterns }) };
   },
 
+  problems({ name, subscriptions, patterns }, page) {
+    if (!name) return [];
+    const related = isTopic(page.traffic.addresses.get(name), subscriptions) ? patterns : [];
+    return page.problems.filter((p) => p.address === name || p.subject === name || related.includes(p.subject));
+  },
+
   render({ name, links, subscriptions, patterns }, page) {
     const { addresses, history, incomplete, missing, omitted } = page.traffic;
     if (!name) {
@@ -73,7 +79,7 @@ export default {
       test = { address: name, text: "hello", receiver: new Receiver(name) };
     }
     const known = addresses.get(name) ?? unusedAddress(name);
-    const topic = known.distribution ? known.distribution === "topic" : subscriptions.rows.length > 0;
+    const topic = isTopic(known, subscriptions);
     const a = topic ? describeTopic(known, subscriptions, patterns, page) : describeAddress(known, page);
     const ownDeliveries = !topic || !patterns.length; // a wildcard counts what it gets under its own name
     const side = (sends, broker = false) => links.filter((l) => l.sends === sends && l.broker === broker).sort((x, y) => y.bad - x.bad || Boolean(y.failures) - Boolean(x.failures));
@@ -85,7 +91,7 @@ export default {
       h("div", { class: "heading" }, h("h1", {}, name), pill(a)),
       h("p", { class: "quiet" }, h("span", { class: a.level }, `${a.reason}. `), explain[routing(a)]),
       missingNote([...new Set([...incomplete, ...topic ? subscriptions.missing : []])]),
-      problemList(page.problems.filter((p) => p.address === name || p.subject === name || (topic && patterns.includes(p.subject))), page),
+      problemList(page.viewProblems, page),
       tiles(lowerBounds({ ...trafficFigures(history, `address/${name}`), ...!ownDeliveries && { Delivered: null },
         Paused: a.workQueue && !a.pausedUnknown && a.paused,
         "Oldest job": a.waiting + a.unsettled > 0 && a.oldestJobSeconds != null && duration(a.oldestJobSeconds),
@@ -158,6 +164,12 @@ function attempts({ counts, lastFailure }) {
   return lastFailure && h("p", { class: "attempts" }, counts.failedAttempts > 0 && `${many(counts.failedAttempts, "failed attempt")}. `, `Last failure: ${lastFailure}`);
 }
 
+/**
+ * @param {import("../types.js").Entity | undefined} known
+ * @param {{rows: unknown[]}} subscriptions those that match the address
+ */
+const isTopic = (known, subscriptions) => (known?.distribution ? known.distribution === "topic" : subscriptions.rows.length > 0);
+
 /** A topic is in the state of its worst subscription. */
 function describeTopic(known, { rows, missing }, patterns, page) {
   const topic = describeAddress({ ...known, distribution: "topic", receivers: known.receivers + rows.length }, page);
@@ -206,6 +218,10 @@ async function send(page) {
     t.link ??= await page.management.connection.sender(t.address);
     t.link.onclose = () => { t.link = null; };
     const before = await countOutcomes(page, t.address), begun = performance.now();
+    if (!t.link) {
+      tell("The message was not sent, because its link has closed.");
+      return;
+    }
     late = setTimeout(() => tell(t.link?.waiting ? "The message waits: no receiver is ready for it." : "The message has been sent, and waits for its outcome."), 700);
     const outcome = await t.link.send(encodeMessage({ properties: { to: t.address }, body: t.text }));
     const took = performance.now() - begun;

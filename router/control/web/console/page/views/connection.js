@@ -30,6 +30,8 @@ export default {
     return { found: entities.find((c) => c.key === key), unreachable: !routers.length || missing.length > 0, links };
   },
 
+  problems: (_, page) => page.problems.filter((p) => p.connection === page.argument),
+
   render({ found, unreachable, links }, page) {
     const back = h("p", { class: "back" }, linkTo("connections", "", "← All connections"));
     if (!found) return [back, h("h1", {}, "Connection"), h("p", { class: "card empty" }, unreachable ? "Its router cannot be reached." : "This connection has closed.")];
@@ -38,7 +40,7 @@ export default {
       back,
       h("div", { class: "heading" }, h("h1", {}, peerName(c)), c.role === "normal" && h("button", { onclick: c.close }, "Close")),
       tiles({ Links: c.linkCount, "From peer": byteRate(c.in), "To peer": byteRate(c.out), RTT: rtt(c), "Connected for": duration(c.uptimeSeconds) }),
-      problemList(page.problems.filter((p) => p.connection === c.key), page),
+      problemList(page.viewProblems, page),
       c.bytesIn != null && chart("Throughput", byteRate, { "From peer": history.rates(subject, "bytesIn"), "To peer": history.rates(subject, "bytesOut") }),
       h("div", { class: "pair" },
         facts("Connection", {

@@ -5,7 +5,7 @@ import { trafficCharts } from "../chart.js";
 import { h } from "../dom.js";
 import { linkTo, missingNote, stateColumn, tiles, trafficFigures } from "../parts.js";
 import { betweenRouters } from "../peers.js";
-import { foldProblems } from "../problems.js";
+import { problemCount } from "../problems.js";
 import { describeAddress } from "../states.js";
 import { Table } from "../table.js";
 import { BY_ACTIVITY, lowerBounds } from "../traffic.js";
@@ -48,10 +48,10 @@ const busiest = (addresses) => addresses.filter((a) => a.waiting || a.unsettled 
   .sort((a, b) => Math.floor(b.wait.seconds) - Math.floor(a.wait.seconds) || throughput(b) - throughput(a)).slice(0, SHOWN);
 
 /** @param {import("../types.js").Page} page */
-function verdict({ problems, traffic, management: { roster: { stopped } } }) {
-  if (problems.length) return many(foldProblems(problems).length, "problem");
+function verdict({ meshProblems: problems, unanswered, traffic, management: { roster: { stopped } } }) {
+  if (problems.cards.length) return many(problemCount(problems), problems.failed ? "problem report" : "problem");
   if (stopped.length) return many(stopped.length, "router has stopped", "routers have stopped");
-  return traffic.missing.length ? "Not all routers answer" : "No problems found";
+  return unanswered || traffic.missing.length ? "Not all routers answer" : "No problems found";
 }
 
 /** @type {import("../types.js").View<Entity[]>} */
@@ -74,7 +74,7 @@ export default {
       h("h1", {}, verdict(page)),
       h("p", { class: "quiet" }, `${many(page.routers.filter((r) => !r.unreachable).length, "router")}, ${many(connections, "connection")}`),
       missingNote(traffic.incomplete),
-      problemList(page.problems, page),
+      problemList(page.meshProblems, page),
       stoppedList(page.management.roster.stopped, page),
       busy.length > 0 && [h("h2", {}, "Busiest addresses"), busyTable.render(busy, page)],
       balanceCard(traffic, "mesh", [

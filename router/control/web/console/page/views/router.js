@@ -46,13 +46,15 @@ export default {
     return { self, connections, omitted, endpoints };
   },
 
+  problems: (_, { problems, reports, argument: id }) => [
+    ...problems.filter((p) => (p.kind === "lost-router" && p.subject === id) || (p.kind === "silent-router" && p.router.id === id)),
+    ...reports.filter((p) => p.kind !== "lost-router" && p.kind !== "silent-router" && p.router.id === id),
+  ],
+
   render({ self, connections, omitted, endpoints }, page) {
     const id = page.argument, { history } = page.traffic;
     const head = [h("p", { class: "back" }, linkTo("mesh", "", "← Mesh")), h("h1", {}, `Router ${id}`)];
-    const problems = problemList([
-      ...page.problems.filter((p) => (p.kind === "lost-router" && p.subject === id) || (p.kind === "silent-router" && p.router.id === id)),
-      ...page.reports.filter((p) => p.kind !== "lost-router" && p.kind !== "silent-router" && p.router.id === id),
-    ], page);
+    const problems = problemList(page.viewProblems, page);
     const stopped = page.management.roster.stopped.filter((r) => r.id === id);
     if (stopped.length) return [head, stoppedList(stopped, page)];
     if (!self) return [head, h("p", { class: "card empty" }, "This router cannot be reached."), problems];

@@ -1,0 +1,103 @@
+package triage
+
+import (
+	"slices"
+	"strings"
+
+	"sluice/router/control/measure"
+)
+
+// lossSeconds is the maximum time between the loss of a router and the start of a problem that is attributed to it.
+// Routers do not notice the loss of a router and the loss of its receivers at the same moment.
+const lossSeconds = 30
+
+// RootCauses returns the sorted reports without those that repeat the cause of an earlier one, or that another one explains.
+//
+// A partial report is no repetition, and replaces the reports of its cause that are not partial. A missing receiver is listed
+// even when another problem may explain it, but after that problem.
+func RootCauses(sorted []*Report) (roots []*Report) {
+	explained := make(map[string]bool)
+	listed := make(map[string]bool)
+	for _, r := range sorted {
+		for _, cause := range r.Explains {
+			if cause != "" && cause != r.cause() {
+				explained[cause] = true
+			}
+		}
+		if r.IsPartial() {
+			listed[r.cause()] = true
+		}
+	}
+	var effects []*Report
+	for _, r := range sorted {
+		cause := r.cause()
+		switch {
+		case cause != "" && listed[cause] && !r.IsPartial():
+		case !explained[cause]:
+			roots = append(roots, r)
+		case r.Kind == measure.NoReceivers:
+			effects = append(effects, r)
+		}
+		listed[cause] = true
+	}
+	if len(roots) == 0 { // they explain each other, which must not look like an all-clear
+		return sorted
+	}
+	return append(roots, effects...)
+}
+
+// AccountsFor reports whether r is the effect itself, or its cause.
+func (r *Report) AccountsFor(effect *Report) bool {
+	if r == effect {
+		return true
+	}
+	if r.Kind == measure.LostRouter && effect.mayFollowLoss() && closeInTime(r, effect) {
+		return true
+	}
+	cause := effect.cause()
+	return cause != "" && (r.cause() == cause || slices.Contains(r.Explains, cause))
+}
+
+// mayFollowLoss reports whether r is a problem that senders have after the loss of a router.
+func (r *Report) mayFollowLoss() bool {
+	if r.Kind == measure.FailingMessages {
+		return r.Cause != "" || r.count() > 1
+	}
+	return r.Kind == measure.NoReceivers
+}
+
+func closeInTime(a, b *Report) bool { return max(a.Since-b.Since, b.Since-a.Since) <= lossSeconds }
+
+// A fault is something wrong with the receivers of an address, from which other problems of that address can follow.
+type fault struct {
+	address            string
+	kind               measure.ProblemKind // empty for any fault that keeps jobs from being done
+	router, connection string              // empty for any receiver
+}
+
+// faults returns the faults that r is evidence of.
+func (r *Report) faults() []fault {
+	if r.Address == "" {
+		return nil
+	}
+	switch r.Kind {
+	case measure.StuckReceiver:
+		return []fault{{address: r.Address}, {address: r.Address, kind: r.Kind}, {r.Address, r.Kind, r.Router, r.Connection}}
+	case measure.FailingMessages, measure.NoReceivers:
+		return []fault{{address: r.Address}}
+	}
+	return nil
+}
+
+// followsFrom returns the fault of which r would be an effect, or the zero fault.
+func (r *Report) followsFrom() fault {
+	switch {
+	case r.Kind == measure.GivenUpJobs, r.Kind == measure.DeadLetters:
+		return fault{address: r.Address}
+	case r.Kind == measure.FailingMessages && r.Connection != "":
+		return fault{r.Address, measure.StuckReceiver, r.Router, r.Connection}
+	case r.Kind == measure.SlowSubscriber && strings.HasPrefix(r.Heading, "Workers of "): // they do the stuck worker's share too
+		return fault{address: r.Address, kind: measure.StuckReceiver}
+	}
+	return fault{}
+}

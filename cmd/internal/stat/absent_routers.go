@@ -2,6 +2,7 @@ package stat
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,10 +29,13 @@ func (l *Look) noteAbsent(ctx context.Context, sources []*source) {
 	}
 }
 
-// failUnreachable adds a failure for each router that is out of reach, but is not yet reported as lost.
+// failUnreachable adds a failure for each router that is out of reach, but is not yet reported as lost. A router that cannot
+// say whom it misses is a failure too, unless it lacks the attribute.
 func (l *Look) failUnreachable(ctx context.Context, routers []Router) {
 	answers := make([][]Record, len(routers))
-	askEach(routers, func(i int) { answers[i], _ = readAll(ctx, routers[i], unreachableQuery) })
+	errs := make([]error, len(routers))
+	askEach(routers, func(i int) { answers[i], errs[i] = readIfKnown(ctx, routers[i], unreachableQuery) })
+	l.failEach(routers, errs)
 	missing := make(map[string]bool)
 	for _, r := range slices.Concat(answers...) {
 		for _, id := range r.texts("unreachableRouters") {
@@ -49,7 +53,9 @@ func (l *Look) failUnreachable(ctx context.Context, routers []Router) {
 // noteStopped names the routers that have shut down cleanly. Qpid Dispatch and sluice 0.8 keep no such record.
 func (l *Look) noteStopped(ctx context.Context, routers []Router) {
 	answers := make([][]Record, len(routers))
-	askEach(routers, func(i int) { answers[i], _ = readAll(ctx, routers[i], stoppedQuery) })
+	errs := make([]error, len(routers))
+	askEach(routers, func(i int) { answers[i], errs[i] = readIfKnown(ctx, routers[i], stoppedQuery) })
+	l.failEach(routers, errs)
 	stopped := make(map[string]float64)
 	for _, r := range slices.Concat(answers...) {
 		since, _ := r.number("since")
@@ -60,5 +66,23 @@ func (l *Look) noteStopped(ctx context.Context, routers []Router) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(stopped)) {
 		l.Notes = append(l.Notes, fmt.Sprintf("router %s has been stopped since %s", id, clock(time.Unix(int64(stopped[id]), 0), time.Now())))
+	}
+}
+
+// readIfKnown is like readAll, but returns no rows and no error if the router lacks the entity type or an attribute.
+func readIfKnown(ctx context.Context, r Router, q management.Query) ([]Record, error) {
+	rows, err := readAll(ctx, r, q)
+	if refused, ok := errors.AsType[*management.StatusError](err); ok && meansUnknown(refused) {
+		return nil, nil
+	}
+	return rows, err
+}
+
+// failEach adds a failure for each router whose error is not nil.
+func (l *Look) failEach(routers []Router, errs []error) {
+	for i, err := range errs {
+		if err != nil {
+			l.Failed = append(l.Failed, l.of(&source{Router: routers[i], err: err}))
+		}
 	}
 }

@@ -34,6 +34,30 @@ func TestQueuesNeedEveryQuery(t *testing.T) {
 	}
 }
 
+// An empty list of problems is an all-clear only if every router has also said whom it misses, or is too old to say so.
+func TestAllClearNeedsEveryQuery(t *testing.T) {
+	o := Options{View: Problems, Scope: wholeMesh{}}
+	router := func(current bool) *agenttest.Agent {
+		a := sluice()
+		a.Tables["problem"] = &agenttest.Table{Attributes: []string{"kind", "text"}}
+		a.Tables["router"] = rows(map[string]any{"id": "A"})
+		if current {
+			a.Tables["router"] = rows(map[string]any{"unreachableRouters": []any{}})
+			a.Tables["stoppedRouter"] = &agenttest.Table{Attributes: []string{"id", "since"}}
+		}
+		return a
+	}
+	for _, current := range []bool{false, true} {
+		a := router(current)
+		sameValues(t, "no failure", "", shownBy(t, o, a))
+		for n := range len(a.Asked()) {
+			if got := shownBy(t, o, failingAt(router(current), n+1)); !strings.Contains(got, errQuery.Error()) {
+				t.Errorf("current %v, request %d fails: got %q", current, n+1, got)
+			}
+		}
+	}
+}
+
 func TestUnreachableSiteIsAbsent(t *testing.T) {
 	a := queueRouter()
 	a.Tables["problem"] = rows(map[string]any{"kind": "unreachable-site", "subject": "Z"}, map[string]any{"kind": "crash", "subject": "Y"})

@@ -15,8 +15,13 @@ let results = { words: "", text: "" };
  * @param {string} words
  */
 async function search(words) {
-  const text = words.trim() && await read(`guide?search=${encodeURIComponent(words)}`, "Nothing in the guide matches these words.").catch(() => "The router does not answer.");
-  if (words === query()) results = { words, text };
+  const answer = { words, text: "" };
+  try {
+    answer.text = words.trim() && await read(`guide?search=${encodeURIComponent(words)}`, "Nothing in the guide matches these words.");
+  } catch {
+    Object.assign(answer, { words: "", text: "The router does not answer." }); // the next load tries again
+  }
+  if (words === query()) results = answer;
 }
 
 /**
@@ -34,11 +39,13 @@ async function typed(words, page) {
 
 /**
  * @param {string} url
- * @param {string} otherwise
+ * @param {string} otherwise the text if the router has no such page
  */
 async function read(url, otherwise) {
   const answer = await fetch(url);
-  return answer.ok ? answer.text() : otherwise;
+  if (answer.status === 404) return otherwise;
+  if (!answer.ok) throw new Error(`The guide cannot be loaded: HTTP status ${answer.status}.`);
+  return answer.text();
 }
 
 /** @param {string} name */

@@ -36,11 +36,11 @@ func TestFrameSizeFollowsMemory(t *testing.T) {
 		earlierClients              int
 		frameSize, window           uint32
 	}{
-		{name: "no limit", limit: "0", frameSize: 48 << 10, window: 256},
-		{name: "large limit", limit: "2Gi", frameSize: 48 << 10, window: 256},
-		{name: "just below the threshold", limit: "1220Mi", frameSize: 16 << 10, window: 256},
+		{name: "no limit", limit: "0", frameSize: 47 << 10, window: 256},
+		{name: "large limit", limit: "2Gi", frameSize: 47 << 10, window: 256},
+		{name: "just below the threshold", limit: "1195Mi", frameSize: 16 << 10, window: 256},
 		{name: "small limit", limit: "512M", frameSize: 16 << 10, window: 256},
-		{name: "just above the threshold", limit: "1230Mi", frameSize: 48 << 10, window: 256},
+		{name: "just above the threshold", limit: "1205Mi", frameSize: 47 << 10, window: 256},
 		{name: "256Mi", limit: "256Mi", frameSize: 10 << 10, window: 256},
 		{name: "128Mi", limit: "128Mi", frameSize: 5 << 10, window: 256},
 		{name: "100M", limit: "100M", frameSize: 3 << 10, window: 317},
@@ -54,7 +54,7 @@ func TestFrameSizeFollowsMemory(t *testing.T) {
 		{name: "sessionBytes", limit: "2Gi", listener: "sessionBytes: 4Mi", frameSize: 16 << 10, window: 256},
 		{name: "maxSessionFrames", limit: "2Gi", listener: "maxSessionFrames: 100", frameSize: 16 << 10, window: 100},
 		{name: "broker", limit: "2Gi", listener: "role: route-container", frameSize: 16 << 10, window: 256},
-		{name: "group", limit: "2Gi", more: fmt.Sprintf(group, "maxSessions: 5"), frameSize: 48 << 10, window: 256},
+		{name: "group", limit: "2Gi", more: fmt.Sprintf(group, "maxSessions: 5"), frameSize: 47 << 10, window: 256},
 		{name: "window of a group", limit: "2Gi", more: fmt.Sprintf(group, "maxSessionWindow: 1Mi"), frameSize: 16 << 10, window: 64},
 		{name: "frames of a group", limit: "2Gi", more: fmt.Sprintf(group, "maxSessionWindow: 1Mi, maxFrameSize: 32Ki"), frameSize: 32 << 10, window: 32},
 	} {
@@ -93,7 +93,7 @@ func TestLargeFramesShrinkNoWindow(t *testing.T) {
 		})
 		return windows
 	}
-	chosen, configured := firstWindows("", 48<<10), firstWindows("maxFrameSize: 16384", 16<<10)
+	chosen, configured := firstWindows("", 47<<10), firstWindows("maxFrameSize: 16384", 16<<10)
 	if !slices.Equal(chosen, configured) || chosen[0] != 256 {
 		t.Errorf("first windows %v, but with frames of 16 KiB %v", chosen, configured)
 	}

@@ -137,6 +137,26 @@ func TestCutFramesAreNotSplitAgain(t *testing.T) {
 	})
 }
 
+// The frames that a router chooses for its clients are cut into frames between routers without a tiny remainder.
+func TestChosenFramesLeaveNoRemainder(t *testing.T) {
+	c, problems := config.LoadText("a.yaml", "listener: {host: localhost}", config.Options{})
+	if c == nil {
+		t.Fatal(problems)
+	}
+	chosen := c.Listeners[0].FrameSize(1<<30, 1<<30)
+	synctest.Test(t, func(t *testing.T) {
+		m := bubble.NewMesh(t, bubble.Options{}, "B")
+		first := m.Add(bubble.Options{Limits: config.Limits{MaxFrameSize: chosen}}, "A")
+		m.Join("A", "B", 1)
+		m.Settle()
+		in := receiveWithFrameSize(m.Router("B"), 1)
+		message := Message(bytes.Repeat([]byte("0123456789"), 100_000))
+		fillFrames(writeTo(first.Sender("out", "q")), Settled(0, 0), message, int(chosen))
+		fullFrames := len(message) / testFrameSize
+		wantInFrames(in, message, fullFrames*11/10)
+	})
+}
+
 // §2.7.1: a payload that is a few bytes too large for one frame is split.
 func TestNearlyFittingFramesAreSplit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

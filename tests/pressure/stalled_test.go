@@ -19,7 +19,7 @@ func TestStalledStreamsStayWithinTheirWindows(t *testing.T) {
 	t.Run("frames of 16 KiB", func(t *testing.T) { stallStreams(t, smallFrames, 16<<10, 64<<20) })
 	t.Run("chosen frames", func(t *testing.T) {
 		config := strings.Replace(harness.Loopback, "id: test", "id: test\n memoryLimit: 2Gi", 1)
-		stallStreams(t, config, 48<<10, 192<<20) // as above, twice the eight windows
+		stallStreams(t, config, 47<<10, 192<<20) // as above, twice the eight windows
 	})
 }
 

@@ -15,8 +15,9 @@ const (
 	// DefaultFrameSize is the max-frame-size in bytes where neither the configuration nor Listener.FrameSize gives another.
 	DefaultFrameSize = 16 << 10
 	// largeFrameSize takes less CPU time for large messages. A stalled sender can fill its first window with such frames.
-	// With 64 KiB, that alone would take an otherwise idle router above 50 MiB of resident memory.
-	largeFrameSize = 48 << 10
+	// With 64 KiB, that alone would take an otherwise idle router above 50 MiB of resident memory. The payload of such a frame
+	// fits into three frames of the default size between routers, whereas one of 48 KiB would leave a few bytes for a fourth.
+	largeFrameSize = 47 << 10
 	// smallFrameSize is the least that the router chooses. It has room for an ordinary attach frame.
 	smallFrameSize = 2 << 10
 	// firstWindowFrames is the size of a session's first window with default settings.

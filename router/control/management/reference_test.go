@@ -44,7 +44,7 @@ func reference(d *Desk) string {
 			}
 		}
 		if undocumented != nil {
-			fmt.Fprintf(&b, "\nListed for compatibility with Qpid Dispatch: %s.\n", strings.Join(undocumented, ", "))
+			fmt.Fprintf(&b, "\nThese attributes exist for compatibility with Qpid Dispatch: %s.\n", strings.Join(undocumented, ", "))
 		}
 	}
 	return b.String()

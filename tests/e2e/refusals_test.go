@@ -185,21 +185,20 @@ func TestRefusals_EdgeRouter(t *testing.T) {
 	})(t)
 }
 
-// An edge router that may not use management works, unless there are link routes.
+// An older edge router that may not use management works, unless there are link routes.
 func TestRefusals_ConfinedEdgeRouter(t *testing.T) {
-	confined := everybody(func(g *config.Group) {
-		onlyQ(g)
-		g.AllowDynamicSource, g.Sources = true, []string{"q", "E"}
-	})
 	connectThrice := func(t *testing.T, routes []config.LinkRoute) *bubble.Router {
-		m := bubble.NewMesh(t, bubble.Options{Vhosts: confined, LinkRoutes: routes}, "A")
-		cable := m.AddEdge(bubble.Options{}, "E").Join(m.Router("A"))
-		for range 2 {
+		r := bubble.NewMesh(t, bubble.Options{Vhosts: everybody(onlyQ), LinkRoutes: routes}, "A").Router("A")
+		for range 3 {
+			p := r.DialEdge()
+			p.Handshake(peer.Open("E"))
+			p.BeginSession(0, peer.Begin())
+			p.Write(peer.Sending("requests", 0, "$management"), peer.Sending("lookups", 1, "_$qd.addr_lookup"))
+			wantFrames(p, "detach ~unauthorized-access", 2)
 			wait(10)
-			cable.Reset()
+			p.Goodbye()
 		}
-		wait(10)
-		return m.Router("A")
+		return r
 	}
 	t.Run("no link routes", bubbles(func(t *testing.T) { wantRefusals(t, connectThrice(t, nil)) }))
 	t.Run("link routes", bubbles(func(t *testing.T) {

@@ -198,6 +198,20 @@ func (c *Connection) mayReceive(text string) bool {
 	return c.Principal().Decide(access.Receive, text).Err == nil
 }
 
+// resolveRouted implements Request.ResolveRouted. All tenants share the route for transactions, and a link to it is decided when it
+// attaches, so that the client learns which permission is missing.
+func (c *Connection) resolveRouted(text string, sends bool) (full string, allowed bool) {
+	action := access.Receive
+	if sends {
+		action = access.Send
+	}
+	if sends && text == "$coordinator" {
+		return text, true
+	}
+	v := c.Principal().Decide(action, text)
+	return v.Address, v.Err == nil
+}
+
 // reportLocal calls Router.LocalRequest for each complete request in batch that is addressed to this router's management.
 func (g *guard) reportLocal(r *links.Receiver, batch []*links.Delivery) {
 	for _, d := range batch {

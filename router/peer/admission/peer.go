@@ -63,6 +63,15 @@ func (r *Request) Answer(l transport.Link, reply *frames.Attach, refusal *amqp.E
 // MayReceive returns a function that asks the peer's current rights about a source, under the lock of its connection.
 func (r *Request) MayReceive() func(text string) bool { return r.conn.mayReceive }
 
+// ResolveRouted returns a function that gives the full name of the address of an edge router's link, and reports whether the
+// current rights allow that address. It must be called under the lock of the connection.
+func (r *Request) ResolveRouted() func(text string, sends bool) (full string, allowed bool) {
+	return r.conn.resolveRouted
+}
+
+// MayManage reports whether the peer may attach the links of a management client.
+func (r *Request) MayManage() bool { return r.conn.Principal().Manage().Err == nil }
+
 // Tenant is that of the peer.
 func (r *Request) Tenant() Tenant { return r.conn.Tenant }
 

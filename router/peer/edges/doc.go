@@ -12,6 +12,7 @@
 //	           a destination that is not the edge router itself
 //	heartbeat  an edge router that has been silent for too long is given up
 //	confirm    answers when the edge router's subscriptions are in force elsewhere
+//	lookups    answers whether an address that the edge router may use is a link route
 //	anonymous  credit comes back when a message has been pulled: it was paid for
 //	           where it entered the network
 //

@@ -8,8 +8,8 @@
 //	core session      receiver  tracking: which proxy senders lead to somebody
 //	                  sender    heartbeat
 //	                  sender    questions: is an address a link route?
-//	                  sender    requests to management: there is a link route here
-//	                  receiver  the answers to both
+//	                  sender    requests to management, if it is allowed: there is a link route here
+//	                  receiver  the replies to these, and an older router's answers to the questions
 //	                  sender    questions: are the subscriptions here in force beyond?
 //	sessions          links of clients that a link route leads on, a session for each
 //	streams           a link, and a session, for each message that is not complete

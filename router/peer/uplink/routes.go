@@ -1,6 +1,8 @@
 package uplink
 
 import (
+	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -13,12 +15,16 @@ import (
 	"sluice/router/address"
 	"sluice/router/base/lock"
 	"sluice/router/broker/routes"
+	"sluice/router/wire"
 	"sluice/router/wire/qd"
 )
 
 // Link routes of the network. Before a client of this router is answered, the interior router
 // is asked whether its address is a link route: then the link goes on there. The other way
 // round it is told of the link routes that lead to containers here.
+//
+// The answer to a question is its outcome (wire/lookup.go). Qpid Dispatch and sluice 0.8 send a reply instead, and only to an edge
+// router that may also use their management.
 
 const (
 	askPatience = 3 * time.Second // for the answer to a question
@@ -32,18 +38,19 @@ const (
 // asking is what an edge router knows of link routes beyond, and what others know of its own.
 // It implements routes.Beyond.
 type asking struct {
-	mu     lock.Mutex[asking] // guards the fields below
-	up     *Uplink            // that can be asked; nil for none
-	open   map[string]*question
-	number uint64
-	own    map[string]route // routes that lead to somebody here, by name
+	mu      lock.Mutex[asking] // guards the fields below
+	up      *Uplink            // that can be asked; nil for none
+	manager *Uplink            // whose interior router takes requests to management; nil for none
+	open    map[string]*question
+	number  uint64
+	own     map[string]route // routes that lead to somebody here, by name
 }
 
 // MayManage reports whether there is an uplink whose interior router lets this router use its management.
 func (s *Shared) MayManage() bool {
 	s.asking.mu.Lock()
 	defer s.asking.mu.Unlock()
-	return s.asking.up != nil
+	return s.asking.manager != nil
 }
 
 // A route is one of this router.
@@ -77,12 +84,7 @@ func (s *Shared) Ask(client *transport.Conn, text string, sends bool, answer fun
 	}
 	a.number++
 	id := "client-" + strconv.FormatUint(a.number, 16)
-	b, err := (&messaging.Message{
-		Properties:            &messaging.Properties{ReplyTo: a.up.replyTo, CorrelationID: id},
-		ApplicationProperties: encoding.Map{{Key: "version", Value: uint32(1)}, {Key: "opcode", Value: uint32(1)}},
-		Body:                  []any{text, sends},
-	}).Append(nil)
-	if err != nil || a.up.lookup.Send(b, true, nil) != nil {
+	if a.up.ask(id, text, sends) != nil {
 		return false
 	}
 	if a.open == nil {
@@ -90,6 +92,42 @@ func (s *Shared) Ask(client *transport.Conn, text string, sends bool, answer fun
 	}
 	a.open[id] = &question{client: client, asked: time.Now(), answer: answer, routed: text == "$coordinator"} // see Expire
 	return true
+}
+
+// ask sends a question. It is called under the lock of asking.
+func (u *Uplink) ask(id, text string, sends bool) error {
+	if u.makesJobs {
+		return u.lookup.Send(qd.AppendTracked(nil, text, sends), false, func(outcome messaging.DeliveryState) { u.answered(id, outcome) })
+	}
+	b, err := (&messaging.Message{
+		Properties:            &messaging.Properties{ReplyTo: u.replyTo, CorrelationID: id},
+		ApplicationProperties: encoding.Map{{Key: "version", Value: uint32(1)}, {Key: "opcode", Value: uint32(1)}},
+		Body:                  []any{text, sends},
+	}).Append(nil)
+	if err != nil {
+		return err
+	}
+	return u.lookup.Send(b, true, nil)
+}
+
+// answered ends a question with its outcome, unless it has expired.
+func (u *Uplink) answered(id string, outcome messaging.DeliveryState) {
+	a := &u.Shared.asking
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	q := a.open[id]
+	if q == nil {
+		return
+	}
+	delete(a.open, id)
+	routed, leads, ok := wire.ParseLookupAnswer(outcome)
+	if ok {
+		q.routed = routed
+	}
+	if leads {
+		q.to = u.Conn
+	}
+	q.end()
 }
 
 // Conn returns the connection to the interior router that Ask asks; nil if there is none.
@@ -133,13 +171,17 @@ func (s *Shared) Route(key string, active bool) {
 		d, p := routes.Spell(key)
 		a.own[name] = route{d, p}
 	}
-	if a.up != nil {
-		a.tell(name, active)
-	}
+	a.tell(name, active)
 }
 
-// tell has the interior router make or end a route to this one. It is called under mu.
+// tell has the interior router make or end a route to this one, if that is possible. It is called under mu.
 func (a *asking) tell(name string, active bool) {
+	if active && a.up != nil && a.up.confined {
+		a.up.Control.Unrouted(a.up, name, http.StatusForbidden)
+	}
+	if a.manager == nil {
+		return
+	}
 	operation, body := "DELETE", encoding.Map{}
 	if active {
 		operation = "CREATE"
@@ -149,61 +191,121 @@ func (a *asking) tell(name string, active bool) {
 		}
 	}
 	b, err := (&messaging.Message{
-		Properties:            &messaging.Properties{ReplyTo: a.up.replyTo, CorrelationID: name},
+		Properties:            &messaging.Properties{ReplyTo: a.manager.replyTo, CorrelationID: name},
 		ApplicationProperties: encoding.Map{{Key: "operation", Value: operation}, {Key: "type", Value: typeRoute}, {Key: "name", Value: name}},
 		Body:                  body,
 	}).Append(nil)
 	if err == nil {
-		a.up.manage.Send(b, false, nil)
+		a.manager.manage.Send(b, false, nil)
 	}
 }
 
-// attachAsking attaches the links for questions and their answers. An interior router that does
-// not want them can do without.
-func (u *Uplink) attachAsking(core *transport.Session) error {
-	a := qd.Attach(amqp.RoleReceiver, "", "")
-	a.Source.Dynamic, a.Target = true, messaging.TargetField{}
-	replies := links.NewControlReceiver(nil, links.ControlReceiverOptions{
-		Credit: replyCredit, MaxMessageSize: replyBytes, Deliver: u.replied,
-		ControlEvents: links.ControlEvents{
-			Answered: func(a *frames.Attach) { u.replyTo = a.Source.Address; u.asks() },
+// attachAsking attaches the link for questions. An interior router that does not want it can do without.
+func (u *Uplink) attachAsking(core *transport.Session) (err error) {
+	if u.makesJobs {
+		u.lookup, err = attachRequests(core, wire.LookupTarget, links.ControlEvents{
+			Answered: func(a *frames.Attach) { u.beginLookups(core, slices.Contains(a.OfferedCapabilities, wire.CapManage)) },
 			Ended:    func(transport.CloseCause) { u.asksNoMore() },
-		},
-	})
-	if _, err := core.Attach(replies, a); err != nil {
+		})
 		return err
 	}
-	for _, l := range []struct {
-		to     **links.ControlSender
-		target string
-	}{{&u.manage, address.Management}, {&u.lookup, qd.Lookup}} {
-		*l.to = links.NewControlSender(nil, links.ControlSenderOptions{
-			QueueBytes: askQueue,
-			ControlEvents: links.ControlEvents{
-				Answered: func(*frames.Attach) { u.asks() },
-				Ended:    func(transport.CloseCause) { u.asksNoMore() },
-			},
-		})
-		a = qd.Attach(amqp.RoleSender, "", l.target)
-		a.Source = nil
-		if _, err := core.Attach(*l.to, a); err != nil {
-			return err
-		}
+	if err = u.attachManagement(core); err != nil {
+		return err
 	}
-	return nil
+	u.lookup, err = attachRequests(core, qd.Lookup, u.requestEvents())
+	return err
 }
 
-// asks counts the links for questions that are there. With the last of them questions begin.
+// beginLookups is called when the interior router has attached the link to wire.LookupTarget.
+func (u *Uplink) beginLookups(core *transport.Session, mayManage bool) {
+	if u.closed {
+		return
+	}
+	a := &u.Shared.asking
+	a.mu.Lock()
+	a.up = u
+	u.confined = !mayManage
+	a.tellAll()
+	a.mu.Unlock()
+	if mayManage {
+		_ = u.attachManagement(core) // it fails only if the session is ending
+	}
+}
+
+// attachManagement attaches the links for requests to management and their replies.
+func (u *Uplink) attachManagement(core *transport.Session) (err error) {
+	a := qd.Attach(amqp.RoleReceiver, "", "")
+	a.Source.Dynamic, a.Target = true, messaging.TargetField{}
+	events := u.requestEvents()
+	events.Answered = func(a *frames.Attach) {
+		u.replyTo = a.Source.Address
+		u.asks()
+	}
+	replies := links.NewControlReceiver(nil, links.ControlReceiverOptions{
+		Credit: replyCredit, MaxMessageSize: replyBytes, Deliver: u.replied, ControlEvents: events,
+	})
+	if _, err = core.Attach(replies, a); err != nil {
+		return err
+	}
+	u.manage, err = attachRequests(core, address.Management, u.requestEvents())
+	return err
+}
+
+func attachRequests(core *transport.Session, target string, events links.ControlEvents) (*links.ControlSender, error) {
+	s := links.NewControlSender(nil, links.ControlSenderOptions{QueueBytes: askQueue, ControlEvents: events})
+	a := qd.Attach(amqp.RoleSender, "", target)
+	a.Source = nil
+	_, err := core.Attach(s, a)
+	return s, err
+}
+
+// requestEvents are those of a link for requests that get replies, or for the replies.
+func (u *Uplink) requestEvents() links.ControlEvents {
+	return links.ControlEvents{
+		Answered: func(*frames.Attach) { u.asks() },
+		Ended: func(transport.CloseCause) {
+			u.managesNoMore()
+			if !u.makesJobs {
+				u.asksNoMore()
+			}
+		},
+	}
+}
+
+// asks counts the links for requests and replies that are there. With the last of them requests begin.
 func (u *Uplink) asks() {
-	if u.asking++; u.asking < 3 || u.closed {
+	u.asking++
+	needed := 3
+	if u.makesJobs { // questions get no replies
+		needed = 2
+	}
+	if u.asking < needed || u.closed {
 		return
 	}
 	a := &u.Shared.asking
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.up = u
+	a.manager = u
+	if !u.makesJobs {
+		a.up = u
+	}
+	a.tellAll()
+}
+
+// tellAll calls tell for each route of this router. It is called under mu.
+func (a *asking) tellAll() {
 	for name := range a.own {
 		a.tell(name, true)
+	}
+}
+
+// managesNoMore ends the requests to management, if this uplink has them.
+func (u *Uplink) managesNoMore() {
+	a := &u.Shared.asking
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.manager == u {
+		a.manager = nil
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/links"
+	"sluice/router/control/config"
 	"sluice/router/control/live"
 	"sluice/router/control/network"
 	"sluice/router/internal/server"
@@ -20,6 +21,7 @@ import (
 //
 // All such messages wait while a neighbour is in sight. A router that sees no neighbour may be alone, and must then be usable
 // at once, so only durable messages wait for the neighbours that may still connect. No wait lasts beyond joinPatience.
+// Messages that do not wait are counted until the router has learnt the subscriptions (forward/topic_isolation.go).
 
 // startup is the state of a router that learns the subscriptions.
 type startup struct {
@@ -40,6 +42,7 @@ func (s *startup) begin(state *live.State, srv *server.Server) {
 	s.state, s.server, s.meshed = state, srv, srv.MayHaveNeighbours()
 	if s.meshed || state.Agent != nil {
 		state.Shared.Startup = &s.Startup
+		state.Shared.Table.Topics.BeginIsolation()
 		srv.Tasks.Go(s.run)
 	}
 }
@@ -54,6 +57,7 @@ func (s *startup) changed() {
 
 // noteList implements uplink.Shared.Listed.
 func (s *startup) noteList(uplinks *uplink.Shared, complete bool) {
+	uplinks.Table.Topics.EndIsolation()
 	if s.Over() {
 		return
 	}
@@ -66,12 +70,35 @@ func (s *startup) noteList(uplinks *uplink.Shared, complete bool) {
 	})
 }
 
-// run keeps the state up to date until the start-up is over.
+// run holds messages until the start-up is over. At an interior router it also ends the isolation, which outlasts the start-up
+// only while connectors are trying to reach other interior routers.
 func (s *startup) run(ctx context.Context) {
-	defer s.Set(links.StartupOver)
-	if n := s.state.Network; n != nil {
-		defer n.Watch(s.changed)()
+	n, topics := s.state.Network, s.state.Shared.Table.Topics
+	if n == nil {
+		s.hold(ctx)
+		return
 	}
+	defer topics.EndIsolation()
+	defer n.Watch(func() {
+		if n.Status().Joined {
+			topics.EndIsolation()
+		}
+		s.changed()
+	})()
+	s.hold(ctx)
+	leadsToMesh := func(c *config.Connector) bool { return c.Role == config.RoleInterRouter }
+	for !n.Status().Joined && s.server.Store.Connectors.Where(leadsToMesh) != nil {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.wake:
+		}
+	}
+}
+
+// hold keeps the state up to date until the start-up is over.
+func (s *startup) hold(ctx context.Context) {
+	defer s.Set(links.StartupOver)
 	reconnected := time.After(time.Until(s.state.Started.Add(reconnectPatience)))
 	deadline := time.After(time.Until(s.state.Started.Add(joinPatience)))
 	for state := s.evaluate(); state != links.StartupOver; state = s.evaluate() {

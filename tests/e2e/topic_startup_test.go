@@ -46,19 +46,24 @@ type earlyMessage struct {
 	leaves                  bool // the message is pre-settled, and its link ends at once
 }
 
-func (e earlyMessage) send(n *filterNet, r *bubble.Router) *rawclient.Sender {
-	m, target, o := rawclient.To(e.to), e.to, rawclient.SenderOptions{Name: "out"}
+func (e earlyMessage) encode() []byte {
+	m := rawclient.To(e.to)
 	m.Header = &messaging.Header{Durable: e.durable}
-	if e.anonymous {
-		target = ""
-	}
 	if e.jms && e.anonymous {
 		m.MessageAnnotations = encoding.Map{{Key: amqp.Symbol("x-opt-jms-dest"), Value: int8(1)}}
+	}
+	return rawclient.Numbered(m, 20, 1)
+}
+
+func (e earlyMessage) send(n *filterNet, r *bubble.Router) *rawclient.Sender {
+	target, o := e.to, rawclient.SenderOptions{Name: "out"}
+	if e.anonymous {
+		target = ""
 	} else if e.jms {
 		o.Attach = func(a *frames.Attach) { a.Target.Target.Capabilities = []amqp.Symbol{"topic"} }
 	}
 	out := n.session(r).MustSender(target, o)
-	n.check(out.Send(rawclient.Numbered(m, 20, 1), e.leaves))
+	n.check(out.Send(e.encode(), e.leaves))
 	if e.leaves {
 		n.check(out.Detach())
 	}

@@ -118,6 +118,7 @@ func (st *State) lossOf(l forward.Loss) problems.Loss {
 	if spec, hidden := subscription.ParseKey(l.Key); hidden && spec.Share != "" {
 		known := st.Shared.Table.Topics.Roster.Known(spec.Name())
 		loss.Named, loss.Ended, loss.Declared = true, !known.Has(lasting.Exists), known.Has(lasting.Declared)
+		loss.InIsolation = l.InIsolation()
 	}
 	return loss
 }

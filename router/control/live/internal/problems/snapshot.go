@@ -263,6 +263,8 @@ type Loss struct {
 	Named    bool // it is a named subscription
 	Declared bool
 	Ended    bool // the named subscription does not exist now
+
+	InIsolation bool // the last message was published before the router knew the named subscription
 }
 
 // DeadLetters describes the recent dead letters of a work queue. The router of a job's sender moves the job, but only the router of

@@ -16,14 +16,9 @@ const lossSeconds = 30
 // A partial report is no repetition, and replaces the reports of its cause that are not partial. A missing receiver is listed
 // even when another problem may explain it, but after that problem.
 func RootCauses(sorted []*Report) (roots []*Report) {
-	explained := make(map[string]bool)
+	explained := explainedCauses(sorted)
 	listed := make(map[string]bool)
 	for _, r := range sorted {
-		for _, cause := range r.Explains {
-			if cause != "" && cause != r.cause() {
-				explained[cause] = true
-			}
-		}
 		if r.IsPartial() {
 			listed[r.cause()] = true
 		}
@@ -40,10 +35,36 @@ func RootCauses(sorted []*Report) (roots []*Report) {
 		}
 		listed[cause] = true
 	}
-	if len(roots) == 0 { // they explain each other, which must not look like an all-clear
-		return sorted
-	}
 	return append(roots, effects...)
+}
+
+// explainedCauses returns the causes that follow, directly or not, from a report that no other one explains. It thereby omits
+// causes that only explain each other, which would otherwise all vanish from the list.
+func explainedCauses(reports []*Report) map[string]bool {
+	effectsOf := make(map[string][]string)
+	isEffect := make(map[string]bool)
+	for _, r := range reports {
+		for _, effect := range r.Explains {
+			if effect != "" && effect != r.cause() {
+				effectsOf[r.cause()] = append(effectsOf[r.cause()], effect)
+				isEffect[effect] = true
+			}
+		}
+	}
+	var pending []string
+	for cause, effects := range effectsOf {
+		if !isEffect[cause] {
+			pending = append(pending, effects...)
+		}
+	}
+	explained := make(map[string]bool)
+	for i := 0; i < len(pending); i++ {
+		if cause := pending[i]; !explained[cause] {
+			explained[cause] = true
+			pending = append(pending, effectsOf[cause]...)
+		}
+	}
+	return explained
 }
 
 // AccountsFor reports whether r is the effect itself, or its cause.

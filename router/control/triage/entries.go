@@ -15,7 +15,8 @@ const maxUnfolded = 3
 type Entry struct {
 	// Members are the reports of one cause, which differ in the router or the client. The first one heads the entry.
 	Members []*Report
-	// Effects are other problems of the same address that follow from a member.
+	// Effects are other problems of the same address that follow from a member. They begin with one of each kind, so that a
+	// shortened list hides no kind.
 	Effects []*Report
 	// Folded are the entries for which this one stands, and which Summaries describes. They have no folded entries themselves.
 	Folded []*Entry
@@ -90,7 +91,23 @@ func group(reports []*Report) (entries []*Entry) {
 		e := byKey[root.groupKey()]
 		e.Effects = append(e.Effects, r)
 	}
+	for _, e := range entries {
+		e.Effects = eachKindFirst(e.Effects)
+	}
 	return entries
+}
+
+// eachKindFirst moves the first report of each kind to the front, and otherwise keeps the order.
+func eachKindFirst(reports []*Report) []*Report {
+	var firsts, others []*Report
+	for _, r := range reports {
+		if slices.ContainsFunc(firsts, func(first *Report) bool { return first.Kind == r.Kind }) {
+			others = append(others, r)
+		} else {
+			firsts = append(firsts, r)
+		}
+	}
+	return append(firsts, others...)
 }
 
 // lostRouterOf returns a function that finds the earliest loss of a router from which an entry follows. That function returns

@@ -56,6 +56,8 @@ func TestRootCauses(t *testing.T) {
 		"effect after its cause":            {[]*Report{a, b}, "a"},
 		"effect before its cause":           {[]*Report{b, a}, "a"},
 		"cycle":                             {[]*Report{a, {Text: "x", Cause: "b", Explains: []string{"a"}}}, "a x"},
+		"cycle beside another problem":      {[]*Report{a, {Text: "x", Cause: "b", Explains: []string{"a"}}, {Text: "y"}}, "a x y"},
+		"chain":                             {[]*Report{{Text: "x", Cause: "x", Explains: []string{"a"}}, a, b}, "x"},
 		"repetition":                        {[]*Report{a, {Text: "x", Cause: "a"}}, "a"},
 		"no cause":                          {[]*Report{{Text: "x", Cause: "x", Explains: []string{""}}, {Text: "y"}, {Text: "z"}}, "x y z"},
 		"partial":                           {[]*Report{a, {Text: "x", Cause: "a", Partial: true}, {Text: "y", Cause: "a", Waiting: 1}}, "x y"},
@@ -117,6 +119,10 @@ func TestEntries(t *testing.T) {
 		"dead letters": {
 			[]*Report{at("a", missing, "q"), at("b", measure.DeadLetters, "q"), at("c", measure.GivenUpJobs, "q"), at("d", measure.DeadLetters, "p")},
 			"a > b c; d",
+		},
+		"each kind of effect first": {
+			[]*Report{at("a", missing, "q"), at("b", measure.DeadLetters, "q"), at("c", measure.DeadLetters, "q"), at("d", measure.GivenUpJobs, "q")},
+			"a > b d c",
 		},
 		"no address": {[]*Report{at("a", stuck, ""), at("b", measure.DeadLetters, "")}, "a; b"},
 		"failures of the stuck receiver": {

@@ -26,11 +26,11 @@ func (l *Listener) unencrypted() bool {
 	return l.SSLProfile == "" && !IsLoopback(l.Host) && !l.AllowInsecure
 }
 
-// ExposesSecret reports whether the connector might send its password or token over the network in clear text. Its peer chooses
-// the mechanisms to offer, so only saslMechanisms can rule out PLAIN.
-func (c *Connector) ExposesSecret() bool {
+// ExposesSecretTo reports whether the connector might send its password or token over the network in clear text if it connected to
+// host. Its peer chooses the mechanisms to offer, so only saslMechanisms can rule out PLAIN.
+func (c *Connector) ExposesSecretTo(host string) bool {
 	sendsPassword := c.SASLUsername != "" && (c.SASLMechanisms == nil || slices.Contains(c.SASLMechanisms, sasl.MechanismPlain))
-	crossesNetwork := c.ProxyProfile != "" || !IsLoopback(c.Host)
+	crossesNetwork := c.ProxyProfile != "" || !IsLoopback(host)
 	return (sendsPassword || c.SASLTokenFile != "") && crossesNetwork && !c.usesTLS() && !c.AllowInsecure
 }
 
@@ -39,8 +39,8 @@ func (s *AuthService) ExposesSecrets() bool {
 	return s.SSLProfile == "" && !IsLoopback(s.Host) && !s.AllowInsecure
 }
 
-// checkListenerEncryption only warns of a listener with passwords whose section has authenticatePeer. Its operator has set up the
-// login by hand, and its clients can use SCRAM, which reveals no password.
+// checkListenerEncryption only warns of a listener with passwords whose section has authenticatePeer. Such sections are common
+// in files of Qpid Dispatch and of earlier releases, and their clients can use SCRAM, which reveals no password.
 func (b *builder) checkListenerEncryption(e *entity, l *Listener) {
 	if e.given["requireSsl"] != nil || l.RequireEncrypted || b.replaced(e, l) || b.flawed(e) {
 		return
@@ -67,7 +67,7 @@ func (b *builder) checkListenerEncryption(e *entity, l *Listener) {
 }
 
 func (b *builder) checkConnectorEncryption(e *entity, c *Connector) {
-	if !c.ExposesSecret() || b.flawed(e) {
+	if !c.ExposesSecretTo(c.Host) || b.flawed(e) {
 		return
 	}
 	secret, alternative := "token", ""

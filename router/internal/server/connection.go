@@ -197,6 +197,11 @@ func (s *Server) serveDialled(ctx context.Context, cn *connector, at listen.Plac
 // serveOutgoing runs c with the settings of a connector, and with id as its container-id.
 func (s *Server) serveOutgoing(ctx context.Context, cn *connector, c *connection, id string, at listen.Place, peer listen.Peer, onOpen func()) error {
 	cc := cn.cfg
+	if host, _, _ := net.SplitHostPort(at.Address); cc.ExposesSecretTo(host) { // a peer on this machine has named another one
+		_ = peer.Conn.Close()
+		return errors.New("the password or token could go to the failover address in clear text; " +
+			"set sslProfile in the connector, or allowInsecure: yes if you trust the network")
+	}
 	token := auth.Secret("")
 	err := error(nil)
 	if cc.SASLTokenFile != "" {

@@ -39,7 +39,7 @@ func checkConnectorSecurity(c *config.Connector) error {
 		return errors.New("TunnelHostname would not be verified; set TunnelSSLProfile")
 	case c.SASLMechanisms != nil && !containsAny(c.SASLMechanisms, mechanisms):
 		return fmt.Errorf("SASLMechanisms is %q; use some of %q, or nil for all", c.SASLMechanisms, mechanisms)
-	case c.ExposesSecret():
+	case c.ExposesSecretTo(c.Host):
 		return fmt.Errorf("the password or token could go to %s in clear text; set SSLProfile, or AllowInsecure if you trust the network", c.Address())
 	}
 	return nil

@@ -30,7 +30,7 @@ func TestUpgradeRemediesLoad(t *testing.T) {
 		{"allowUserIdProxy allowManagementChanges allowSharedSubscriptions", policy + "vhost: {hostname: v, groups: {g: {users: u, remoteHosts: '*', %s}}}"},
 		{"tenant", policy + "listener: {host: localhost, multiTenant: true}\nvhost: {hostname: v, %s}"},
 		{"enableVhostPolicy", "vhost: {hostname: v}\npolicy: {%s}"},
-		{"timestampFormat managementFileAccess shutdownTimeoutSeconds ignoreSelectors", "router: {mode: interior, id: A, %s}"},
+		{"timestampFormat managementFileAccess shutdownTimeoutSeconds ignoreSelectors defaultDistribution", "router: {mode: interior, id: A, %s}"},
 		{"helloMaxAgeSeconds", "router: {mode: edge, id: E, %s}"},
 		{"initialCredit localTransactions idleTimeoutSeconds maxFrameSize", "listener: {host: localhost, %s}"},
 		{"authenticatePeer requireSsl allowInsecure", "sslProfile: {name: tls, certFile: c}\nlistener: {sslProfile: tls, saslUsersFile: users, %s}"},

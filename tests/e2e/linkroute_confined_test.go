@@ -103,7 +103,10 @@ func TestConfinedSite_RouteWithoutBrokerIsRefused(t *testing.T) {
 
 // An address that the site may not use looks like one without a route, and so works among the site's own clients.
 func TestConfinedSite_LearnsNothingOfOtherRoutes(t *testing.T) {
-	onConfinedSites(t, func(_ *testing.T, s confinedSite) {
+	onConfinedSites(t, func(t *testing.T, s confinedSite) {
+		if known := s.shop.Inside().Shared.Routes; known.MayRoute("forbidden") != known.MayRoute("unheard-of") {
+			t.Error("the shop can tell which other addresses have routes")
+		}
 		for _, to := range []string{"plain", "forbidden", "beta/plain"} {
 			in := s.shop.Receiver("in", to, 1)
 			wait(1)

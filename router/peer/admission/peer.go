@@ -69,6 +69,9 @@ func (r *Request) ResolveRouted() func(text string, sends bool) (full string, al
 	return r.conn.resolveRouted
 }
 
+// Restricted reports whether a tenant or a policy confines the peer.
+func (r *Request) Restricted() bool { return r.conn.Principal().Restricted() }
+
 // MayManage reports whether the peer may attach the links of a management client.
 func (r *Request) MayManage() bool { return r.conn.Principal().Manage().Err == nil }
 

@@ -45,12 +45,13 @@ func (e *Edge) answerLookups(r *admission.Request) {
 	r.Answer(l, reply, nil)
 }
 
-// watchRoutes starts telling the edge router the patterns of the link routes on which clients send. The edge router of a tenant
-// gets only the pattern "#", for as long as some route may match in the tenant.
-func (e *Edge) watchRoutes(tenant string) (cancel func()) {
-	if tenant == "" {
+// watchRoutes starts telling the edge router the patterns of the link routes on which clients send. A confined edge router must not
+// learn the names of others' addresses, so it gets only the pattern "#", for as long as some route may match in its tenant, if it has one.
+func (e *Edge) watchRoutes(r *admission.Request) (cancel func()) {
+	if !r.Restricted() {
 		return e.Edges.Routes.Watch(e.tracking.note)
 	}
+	tenant := string(r.Tenant())
 	matching := 0 // guarded by the lock of the routes
 	return e.Edges.Routes.Watch(func(key string, has bool) {
 		had := matching > 0

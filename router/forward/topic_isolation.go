@@ -12,9 +12,9 @@ import (
 
 // A router is isolated from its start until another router has listed the named subscriptions. It cannot know which topics have such
 // subscriptions. If it held the publishers of all topics, a site that starts without its network would stop serving its own clients.
-// So it publishes, and counts the messages of each topic. A subscription that it then learns of has lost those that match.
+// So it publishes, and counts the messages of each topic. A subscription that it then learns of may have lost those that match.
 //
-// Routers do not exchange the age of a subscription. If one has begun during the isolation, its count includes earlier messages.
+// That loss is never certain: routers do not exchange the age of a subscription, and an edge router may have made its jobs.
 
 const (
 	// maxIsolationBytes bounds the memory of the counts. Each topic takes its name and isolationTopicBytes.
@@ -107,20 +107,13 @@ func (a *Address) countUnwanted(d *links.Delivery) {
 	}
 }
 
-// countMissedInIsolation counts the losses of a named subscription that the router has just learnt of. The messages are gone, so
-// no filter can be applied to them.
+// countMissedInIsolation counts the possible losses of a named subscription that the router has just learnt of.
 func (a lockedAddress) countMissedInIsolation() {
 	x := a.topic.isolated()
 	if x == nil || !a.named().life.IsForeign(a.lifeFacts()) {
 		return
 	}
-	s := a.subscriber()
-	certain, possible := x.matching(&s.spec), x.unlisted.Load()
-	if s.spec.Filter != "" || s.noLocal {
-		certain, possible = 0, possible+certain
-	}
-	a.countLoss(int(certain), lossIsolated)
-	a.countUnevaluated(int(possible), lossIsolated)
+	a.countUnevaluated(int(x.matching(&a.subscriber().spec)+x.unlisted.Load()), lossIsolated)
 }
 
 // InIsolation reports whether the last message was lost because the router did not know the subscription yet.

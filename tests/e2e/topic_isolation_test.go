@@ -98,7 +98,7 @@ func TestIsolation_MissedMessagesAreCounted(t *testing.T) {
 					s.wantLoss(0, "")
 
 					s.reconnect()
-					s.wantLoss(3, "has lost 3 messages at router shop; the last one was published before the router")
+					s.wantLoss(3, "may have lost up to 3 messages at router shop; the last one was published before the router")
 					s.publish(e)
 					wait(1)
 					worker.want(s.t, "the worker", 1)
@@ -172,7 +172,7 @@ func TestIsolation_DurableSubscriptionCountsItsTopics(t *testing.T) {
 					s.publish(earlyMessage{to: to, durable: true})
 				}
 				s.reconnect()
-				s.wantLoss(2, "has lost 2 messages")
+				s.wantLoss(2, "may have lost up to 2 messages")
 				if advice := wantProblem(s.t, s.shop, measure.SubscriptionLoss).Advice; !strings.Contains(advice, "declare the subscription at this router") {
 					s.t.Errorf("the advice is %q", advice)
 				}
@@ -181,16 +181,13 @@ func TestIsolation_DurableSubscriptionCountsItsTopics(t *testing.T) {
 	}
 }
 
-// The router has not kept the messages, so it cannot apply the filter to them.
-func TestIsolation_FilterLeavesTheLossOpen(t *testing.T) {
-	subscribe := func(s isolatedShop) {
-		logNumbers(s.session(s.office), "$share/s/t/a", withSelector("n > 0"))
-		wait(1)
-	}
-	onIsolatedShops(t, subscribe, func(s isolatedShop) {
+// The router cannot tell whether a subscription is older than the messages, so it must not state that they are lost.
+func TestIsolation_SubscriptionBegunDuringTheOutage(t *testing.T) {
+	onIsolatedShops(t, func(isolatedShop) {}, func(s isolatedShop) {
 		s.publish(earlyMessage{to: "t/a"})
+		durableTill(s.office, "t/a")
 		s.reconnect()
-		s.wantLoss(1, "may have lost up to 1 message")
+		s.wantLoss(1, "may have lost up to 1 message at router")
 	})
 }
 

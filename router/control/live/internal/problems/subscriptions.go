@@ -152,7 +152,8 @@ func (s *Snapshot) namedLoss(l Loss, p *measure.Problem) {
 		p.Explains = []string{ended}
 		p.Advice = keepIt
 	case l.InIsolation:
-		p.Advice = "Publish the messages again if they are needed. To prevent such a loss, declare the subscription at this router"
+		p.Advice = "If the subscription existed then and its workers lack the messages, publish them again. " +
+			"To prevent such a loss, declare the subscription at this router"
 	case l.Declared:
 		p.Advice = "Check its workers. In its address section, " + measure.JobRemedy(l.Cause)
 	default:

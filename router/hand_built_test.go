@@ -85,6 +85,9 @@ var refusedEdits = map[string]configEdit{
 		c.AuthServices = []config.AuthService{{Name: "s", Host: "h", Port: "1"}}
 	},
 	`connector "out": the password or token could go to h:`: func(c *config.Config) { c.Connectors[0].Host, c.Connectors[0].SASLUsername = "h", "u" },
+	`vhost "$default": group "g" has MaxMessagesPerSecond -1`: func(c *config.Config) {
+		addVhost(c, func(_ *config.Vhost, g *config.Group) { g.MaxMessagesPerSecond = -1 })
+	},
 	`listener "in": clients would send their tokens to`: func(c *config.Config) {
 		addProvider(c, func(*oauth.Spec) {})
 		l := &c.Listeners[0]

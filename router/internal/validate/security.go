@@ -78,6 +78,9 @@ func checkProvider(_ *store.Tx, p *config.OAuthProvider) error {
 	return checkSet("UserClaim", p.UserClaim)
 }
 
+// maxRate is the highest value of maxMessagesPerSecond that a file can have.
+const maxRate = 1_000_000_000
+
 // checkVhost refuses a vhost or group that grants rights, but admits nobody because its limits were left at zero. A single
 // zero limit can be a way to lock users out.
 func (c checker) checkVhost(tx *store.Tx, v *config.Vhost) error {
@@ -86,6 +89,9 @@ func (c checker) checkVhost(tx *store.Tx, v *config.Vhost) error {
 	}
 	for i := range v.Groups {
 		g := &v.Groups[i]
+		if g.MaxMessagesPerSecond < 0 || g.MaxMessagesPerSecond > maxRate {
+			return fmt.Errorf("group %q has MaxMessagesPerSecond %d; use 1 to %d, or 0 for no limit", g.Name, g.MaxMessagesPerSecond, maxRate)
+		}
 		if len(g.Sources)+len(g.Targets) == 0 {
 			continue
 		}

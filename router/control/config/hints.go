@@ -72,6 +72,8 @@ func unknownAttribute(a attr, e *schema.Entity, r *reporter) {
 	near := schema.Nearest(a.name, known)
 	if former := formerAttributes[e.FileName()+"."+schema.CamelCase(a.name)]; former != "" {
 		near = former
+	} else if i := slices.IndexFunc(known, func(name string) bool { return strings.EqualFold(name, "sasl"+schema.CamelCase(a.name)) }); i >= 0 {
+		near = known[i]
 	} else if owners := ownersOf(a.name); owners != nil && (near == "" || schema.Distance(a.name, near) > 1) {
 		r.invalid(a.pos, "it in "+either(owners), "", "%s is an attribute of %s, not of %s", a.name, either(owners), e.FileName())
 		return

@@ -104,3 +104,15 @@ func TestWordsForNoAndAllComponents(t *testing.T) {
 		t.Errorf("got %s and %s", none, all)
 	}
 }
+
+func TestSuggestsTheSASLAttribute(t *testing.T) {
+	for text, want := range map[string]string{
+		"listener: {host: localhost, usersFile: u}": "did you mean saslUsersFile?",
+		"connector: {port: 1, username: u}":         "did you mean saslUsername?",
+		"connector: {port: 1, password: p}":         "did you mean saslPassword?",
+	} {
+		if got := reportOf("a.yaml", text); !strings.Contains(got, want) {
+			t.Errorf("%s: %s", text, got)
+		}
+	}
+}

@@ -109,6 +109,8 @@ func testChartUpgrade(t *testing.T) {
 	cluster(t, `printf '%s\n' 'address {' 'prefix: jobs' 'workQueue: yes' '}' >jobs.conf
 		printf '%s\n' 'address {' 'prefix: backlog' 'workQueue: yes' 'acceptWhen: queued' 'deadLetterAddress: failed' '}' >>jobs.conf
 		printf '%s\n' 'address {' 'prefix: failed' 'workQueue: yes' '}' >>jobs.conf
+		# The control of testRollout must not keep its messages.
+		printf '%s\n' 'address {' 'prefix: plain' 'withoutReceiver: pause' '}' >>jobs.conf
 		fails helm upgrade sluice "$WORK"/dist/sluice-*.tgz --reuse-values 2>refusal
 		open=$(grep -o 'listeners[a-z.-]*allowInsecure=true' refusal | paste -sd,)
 		release "$WORK/dist" --set-file config=jobs.conf --set "$open"
@@ -128,7 +130,7 @@ func testRollout(t *testing.T) {
 		kubectl exec sluice-0 -- sluice receive backlog --count 200 --timeout 90s >backlog
 		for pod in sluice-0 sluice-1; do grep -c "from $pod" backlog | grep -x 100; done`)
 	result, control := queue.End(), plain.End()
-	t.Logf("work queue: %+v; an ordinary address beside it: %+v", result, control)
+	t.Logf("work queue: %+v; an address that keeps no messages: %+v", result, control)
 	if result.Done != result.Sent {
 		t.Error("jobs are lost")
 	}

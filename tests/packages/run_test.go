@@ -90,6 +90,7 @@ const imageConfiguration = `listener {
 listener {
     port: 5671
     saslUsersFile: /etc/sluice/users
+    requireSsl: no
 }
 `
 

@@ -32,6 +32,7 @@ func inPlants(t *testing.T, f func(*testing.T, *plant)) {
 // once runs a command in the background.
 func (p *plant) once(router string, args ...string) {
 	p.clients.Go(func() { p.sluice(router, args...) })
+	synctest.Wait() // commands must not parse their options together, because they share the global cli.HelpFlag
 }
 
 // rejectJobs starts a worker that rejects every job.

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"sluice/tests/harness/slow"
 )
 
 func brief(list []Difference) string {
@@ -72,7 +74,8 @@ func TestCompare_BoundsNewTokens(t *testing.T) {
 		if len(got) != 1 || got[0].Local != "balanced" || got[0].Remote != notCompared.String() {
 			t.Errorf("%s: got %.200v, want one rule that is not compared", name, got)
 		}
-		if n := after.TotalAlloc - before.TotalAlloc; n > 32<<20 {
+		// With the race detector, sync.Pool drops the JSON decoder's state at random.
+		if n := after.TotalAlloc - before.TotalAlloc; n > 32<<20 && !slow.Race {
 			t.Errorf("%s: allocated %d MiB", name, n>>20)
 		}
 		if got := compare(t.Context(), nil, remote, betweenInteriors); got != nil {

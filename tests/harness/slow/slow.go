@@ -16,7 +16,7 @@ func Test(t testing.TB) {
 // UnderRace marks a test that takes more than about a second only with the race detector.
 func UnderRace(t testing.TB) {
 	t.Helper()
-	if race {
+	if Race {
 		Test(t)
 	}
 }

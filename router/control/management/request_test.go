@@ -121,6 +121,10 @@ func FuzzRequest(f *testing.F) {
 		{"operation=GET-JSON-SCHEMA, indent=4", nil},
 		{"operation=GET-LOG, limit=10", nil},
 		{"operation=GET-MGMT-NODES", nil},
+		{"operation=GET-PROBLEM-GROUPS", m("reports", []any{
+			[]any{"A", "stuck-receiver", "h", true, nil, int32(1), int64(1), nil, "a", "q", "q", "1", nil, []any{"b"}},
+			[]any{"B", "dead-letters", "2 more of kind", nil, true, int32(2), int64(9), int64(3), "b", "q", nil, nil, "t", []any{"a"}},
+		})},
 	} {
 		f.Add(message(f, properties(e.ap), e.body))
 	}

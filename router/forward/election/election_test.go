@@ -57,12 +57,14 @@ func TestBoard_OrdersCandidates(t *testing.T) {
 }
 
 func FuzzLearn(f *testing.F) {
-	for _, seed := range []string{"", "M0a", announcement("M0a", 1), announcement("", -1), announcement("M0a", 1<<63-1)} {
+	for _, seed := range []string{"", "M0a", announcement("M0a", 1), announcement("", -1), announcement("M0a", 1<<63-1), announcement(dispatcherMark+"M0a", 1)} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, key string) {
 		b := &Board{Announce: func(string, bool) {}}
-		if address := b.Learn(key, "A", true); address != "" && b.Older(address, b.Enter(address, 0)) == nil {
+		b.Learn(key, "A", true)
+		// Unlike the result of Learn, this keeps the mark of a dispatcher's election.
+		if address, _ := parse(key); address != "" && b.Older(address, b.Enter(address, 0)) == nil {
 			t.Error("a known candidate does not go first")
 		}
 		b.Learn(key, "A", false)

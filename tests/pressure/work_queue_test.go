@@ -43,8 +43,13 @@ func TestMemoryLimit_WorkQueueWithoutWorker(t *testing.T) {
 				t.Errorf("the RSS was %s", mib(peak))
 			}
 			if c.queues == 1 {
+				// Near the limit, the router rejects unsettled jobs that would have to wait. Every other job must arrive.
+				rejected := int(router.Metrics()[`sluice_messages_total{outcome="rejected"}`])
+				if rejected > sent/10 {
+					t.Errorf("%d of %d jobs were rejected", rejected, sent)
+				}
 				worker := rig.Receiver(t, rig.Session(t, m.Addr("A")), "jobs/0", raw.ReceiverOptions{Credit: 100})
-				rig.Must(t, worker.WaitMessages(sent))
+				rig.Must(t, worker.WaitMessages(sent-rejected))
 			}
 		})
 	}

@@ -183,6 +183,9 @@ func (t *target) gateChanged() {
 // returned is the callback links.Watch.Returned. It parks a message that was forwarded and has found no destination, or
 // releases it if its address no longer has a shared target.
 func (f *forwarder) returned(d *links.Delivery) {
+	if d.Phase() == address.PhaseFallback { // it starts again at the address itself, and other routers go by its phase
+		d.Readdress(address.PhaseDefault)
+	}
 	c, t := f.of, f.sharedTarget(d)
 	if t == nil {
 		c.Table.Past.Drop(d, messaging.Released)

@@ -16,7 +16,7 @@ import (
 )
 
 // release is the version of this source, unless a git tag names a later one. deploy/version.sh reads this line.
-const release = "0.9.0"
+const release = "0.10.0"
 
 // version is set by the linker: -X main.version=1.2.3.
 var version = ""

@@ -56,7 +56,9 @@ func TestVersionIsTheSameHoweverBuilt(t *testing.T) {
 	}{
 		{commit, release + "+20300102010405.COMMIT"},
 		{func() { run(git, "tag", "v0.3.0") }, release + "+20300102010405.COMMIT"},
+		{func() { run(git, "tag", "v0.9.0") }, release + "+20300102010405.COMMIT"}, // as text, it would come last
 		{func() { run(git, "tag", "v"+release) }, release},
+		{func() { run(git, "tag", "v0.99.0"); run(git, "tag", "v0.100.0") }, "0.100.0"},
 		{func() { run(git, "tag", "v1.2.3-rc.1"); commit() }, "1.2.3-rc.1+20300102010405.COMMIT"},
 		{func() { run(git, "tag", "v1.2.3") }, "1.2.3"},
 		{func() { write("new", "") }, "1.2.3+20300102010405.COMMIT.changed"},
@@ -84,6 +86,8 @@ func TestVersionWithoutACheckout(t *testing.T) {
 		"v0.0.0-20300102010405-0123456789ab":   release,
 		"v0.3.1-0.20300102010405-0123456789ab": release,
 		"v" + release + "-rc.1":                release + "-rc.1",
+		"v0.9.0":                               release,
+		"v0.9.1-0.20300102010405-0123456789ab": release,
 		"v0.100.0":                             "0.100.0",
 	} {
 		if got := versionOf(&debug.BuildInfo{Main: debug.Module{Version: module}}); got != want {

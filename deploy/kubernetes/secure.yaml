@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   podSelector:
     matchLabels:
@@ -36,7 +36,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   maxUnavailable: 1
   selector:
@@ -53,7 +53,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   maxUnavailable: 1
   selector:
@@ -70,7 +70,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 data:
   router.conf: |
     router {
@@ -153,7 +153,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 data:
   router.conf: |
     router {
@@ -1000,7 +1000,7 @@ metadata:
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
     app.kubernetes.io/name: sluice
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   selector:
     app.kubernetes.io/name: sluice
@@ -1019,7 +1019,7 @@ metadata:
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
     app.kubernetes.io/name: sluice
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   type: "ClusterIP"
   selector:
@@ -1040,7 +1040,7 @@ metadata:
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
     app.kubernetes.io/name: sluice
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   clusterIP: "None"
   publishNotReadyAddresses: true
@@ -1061,7 +1061,7 @@ metadata:
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
     app.kubernetes.io/name: sluice
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   type: "ClusterIP"
   selector:
@@ -1081,7 +1081,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
     app.kubernetes.io/component: edge
 spec:
   replicas: 2
@@ -1209,7 +1209,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
     app.kubernetes.io/component: router
 spec:
   replicas: 3
@@ -1341,7 +1341,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   secretName: sluice-tls
   issuerRef:
@@ -1369,7 +1369,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   secretName: sluice-mesh-authority
   commonName: sluice-mesh-authority
@@ -1391,7 +1391,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   secretName: sluice-mesh
   commonName: sluice-mesh
@@ -1415,7 +1415,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   selfSigned: {}
 ---
@@ -1427,7 +1427,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   ca:
     secretName: sluice-mesh-authority
@@ -1440,7 +1440,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   selector:
     matchLabels:
@@ -1462,7 +1462,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.9.0
+    helm.sh/chart: sluice-0.10.0
 spec:
   # Alert rules for Prometheus: what somebody should look at. Load the file with rule_files.
   #

@@ -11,7 +11,7 @@ import (
 
 // Protocol is the value of PropProtocol. Raise it in a release that changes what routers send to each other. Of two routers
 // with different numbers, the one with the higher number decides whether they can work together.
-const Protocol uint32 = 1 // 0.9
+const Protocol uint32 = 2 // 0.10
 
 // These are the capabilities that a router has offered since 0.8, which looks for each of them.
 var (

@@ -137,6 +137,13 @@ var meshSections = []struct{ since, kind, attributes string }{
 	{"0.6", "address", `{"prefix": "tasks", "workQueue": true, "retrySeconds": 300, "deadLetterAddress": "jobs"}`},
 	{"0.7", "address", `{"prefix": "uploads", "workQueue": true, "acceptWhen": "queued", "deadLetterAddress": "jobs"}`},
 	{"0.8", "address", `{"prefix": "images", "workQueue": true, "wholeBytes": 33554432}`},
+	{"0.9", "address", `{"prefix": "events", "distribution": "topic", "keepSubscriptionSeconds": 900}`},
+	{"0.9", "address", `{"pattern": "$share/billing/events/#", "retrySeconds": 3600, "deadLetterAddress": "jobs"}`},
+	{"0.9", "address", `{"pattern": "$share/audit/events/orders/*", "selector": "total > 100 AND region = 'eu'", "clientId": "auditor"}`},
+	{"0.9", "address", `{"prefix": "accounts", "messageGroups": true}`},
+	{"0.9", "address", `{"prefix": "calls", "withoutReceiver": "pause", "wholeBytes": 0}`},
+	{"0.9", "vhost", `{"hostname": "devices", "tenant": true, "groups": {"meters": {"users": "dave", "remoteHosts": "*", "sources": "*", "targets": "*",
+		"maxMessagesPerSecond": 50, "requireUserId": true, "allowSharedSubscriptions": false, "allowManagementChanges": false}}}`},
 }
 
 // writeMesh creates sites and clients, and returns the rosters of the interior sites.

@@ -99,9 +99,9 @@ func TestRouterProtocol_OnlyRoutersBefore08AreRefused(t *testing.T) {
 		{7, "0.7.0+20261201000000.2b2ed3429632.changed", true},
 	}
 	admitted := []releasedRouter{
-		{0, "0.6.0", false}, {8, "0.8.0", false}, {8, "", false}, {8, "0.7.0", false}, {10, "", false},
+		{0, "0.6.0", false}, {8, "0.8.0", false}, {8, "", false}, {8, "0.7.0", false}, {9, "0.9.0", false}, {10, "", false},
 		{0, "0.6.0", true}, {8, "0.8.0+20270101000000.b28b2d6b7b8c", true}, {8, "", true}, {8, "devel", true}, {8, "0.1.0", true},
-		{8, "0.6.3", true}, {8, "10.5.0", true}, {9, "0.7.0", true}, {10, "", true},
+		{8, "0.6.3", true}, {8, "10.5.0", true}, {9, "0.7.0", true}, {9, "0.9.0", true}, {10, "", true}, {10, "0.10.0", true},
 	}
 	for _, way := range routerConnections {
 		for _, other := range slices.Concat(refused, admitted) {

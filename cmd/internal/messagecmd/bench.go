@@ -43,9 +43,9 @@ func Bench() *cli.Command {
 			&cli.StringFlag{Name: "size", Value: "100", Usage: "send messages with a body of `BYTES`, such as 64Ki"},
 			command.CountFlag(100000, "send `N` messages per pair"),
 			&cli.DurationFlag{Name: "duration", Usage: "send for `TIME`, such as 30s, instead of --count messages"},
-			&cli.Float64Flag{Name: "rate", Usage: "limit the total rate to `N` messages per second (default: unlimited)"},
+			rateFlag("limit the total rate to `N` messages per second (default: unlimited)"),
 			presettledFlag(),
-			&cli.IntFlag{Name: "credit", Value: 1000, Usage: "grant `N` credits per receiver"},
+			deliveriesFlag("credit", 1000, "grant `N` credits per receiver"),
 			windowFlag(),
 			&cli.StringFlag{Name: "address", Value: "bench", Usage: "the pairs use the addresses `ADDRESS`.0, ADDRESS.1 and so on"},
 			&cli.StringFlag{Name: "receive-url", DefaultText: "the same as --url", Usage: "receivers connect to `URL`"},
@@ -81,7 +81,7 @@ func bench(c *cli.Context) error {
 		presettled: c.Bool("presettled"), credit: c.Int("credit"), window: c.Int("window"), timeout: c.Duration("timeout"),
 		address: c.String("address"), rate: c.Float64("rate"), reporter: newReporter(c, "moved"), epoch: time.Now(),
 	}
-	for name, n := range map[string]int{"pairs": b.pairs, "count": b.count, "credit": b.credit, "window": b.window} {
+	for name, n := range map[string]int{"pairs": b.pairs, "count": b.count} {
 		if n < 1 {
 			return command.Usagef("--%s must be at least 1, but is %d", name, n)
 		}
@@ -241,9 +241,7 @@ func (p *pair) send(ctx context.Context) error {
 	outstanding := make(chan goamqp.SendReceipt, p.window)
 	settled := make(chan error, 1)
 	go func() { settled <- p.settle(ctx, outstanding) }()
-	returned := closeIfStuck(ctx, p.conns[1])
 	err := p.sendAll(ctx, outstanding)
-	returned()
 	close(outstanding)
 	return errors.Join(err, <-settled)
 }

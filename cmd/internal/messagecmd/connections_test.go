@@ -137,21 +137,27 @@ func TestNotesAndPausesOfAnOutageAreBounded(t *testing.T) {
 	})
 }
 
-func TestStuckSendEndsItsConnection(t *testing.T) {
-	for _, returns := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
-			conn := newSite(t).dial(t)
-			ctx, cancel := context.WithCancel(t.Context())
-			returned := closeIfStuck(ctx, conn)
-			cancel()
-			time.Sleep(500 * time.Millisecond)
-			if returns {
-				returned()
-			}
-			time.Sleep(time.Second)
-			sameValues(t, fmt.Sprint("closed, if the send returns: ", returns), !returns, isClosed(conn))
-		})
-	}
+// The commands rely on go-amqp to end a send whose message waits for the session window.
+func TestSendEndsWhileTheSessionWindowIsClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		s.Router("A").Receiver("stalled", "q", 1)
+		session, err := s.dial(t).NewSession(s.ctx, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sender, err := session.NewSender(s.ctx, "q", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(s.ctx)
+		time.AfterFunc(5*time.Second, cancel)
+		start := time.Now()
+		_, err = sender.SendWithReceipt(ctx, goamqp.NewMessage(make([]byte, 24<<20)), nil)
+		if took := time.Since(start); !errors.Is(err, context.Canceled) || took != 5*time.Second {
+			t.Errorf("the send returned %v after %v", err, took)
+		}
+	})
 }
 
 func TestRoutersThatADiagnosisAsks(t *testing.T) {

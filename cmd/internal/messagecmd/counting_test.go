@@ -61,6 +61,9 @@ func TestLimit(t *testing.T) {
 	if got := l.wait(now.Add(time.Second)); got != -500*time.Millisecond {
 		t.Errorf("late: %v", got)
 	}
+	if tiny := newLimit(1e-20); tiny.wait(now) != 0 || tiny.wait(now) < 365*24*time.Hour {
+		t.Error("a tiny rate does not hold the second event back")
+	}
 	none := newLimit(0)
 	if none.wait(now) != 0 {
 		t.Error("no limit waits")

@@ -1,6 +1,7 @@
 package messagecmd
 
 import (
+	"math"
 	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
@@ -13,7 +14,33 @@ func presettledFlag() cli.Flag {
 }
 
 func windowFlag() cli.Flag {
-	return &cli.IntFlag{Name: "window", Value: 1000, Usage: "allow at most `N` unsettled messages per sender"}
+	return deliveriesFlag("window", 1000, "allow at most `N` unsettled messages per sender")
+}
+
+// deliveriesFlag is an option for a number of deliveries in flight. AMQP counts them with serial numbers of 32 bits, which
+// can be at most 2^31-1 apart (§2.8.10).
+func deliveriesFlag(name string, value int, usage string) cli.Flag {
+	check := func(_ *cli.Context, n int) error {
+		switch {
+		case n < 1:
+			return command.Usagef("--%s must be at least 1, but is %d", name, n)
+		case n > math.MaxInt32:
+			return command.Usagef("--%s must be at most %d, the limit of AMQP, but is %d", name, math.MaxInt32, n)
+		}
+		return nil
+	}
+	return &cli.IntFlag{Name: name, Value: value, Usage: usage, Action: check}
+}
+
+// rateFlag is --rate, in messages per second.
+func rateFlag(usage string) cli.Flag {
+	check := func(_ *cli.Context, perSecond float64) error {
+		if math.IsNaN(perSecond) {
+			return command.Usagef(`--rate "NaN" is not valid; use a number`)
+		}
+		return nil
+	}
+	return &cli.Float64Flag{Name: "rate", Usage: usage, Action: check}
 }
 
 func noBodyFlag() cli.Flag {

@@ -9,11 +9,14 @@ type limit struct {
 	next     time.Time
 }
 
+// maxInterval keeps the interval of a tiny rate from overflowing, which would lift the limit.
+const maxInterval = 100 * 365 * 24 * time.Hour
+
 func newLimit(perSecond float64) limit {
 	if perSecond <= 0 {
 		return limit{}
 	}
-	return limit{interval: time.Duration(float64(time.Second) / perSecond)}
+	return limit{interval: time.Duration(min(float64(time.Second)/perSecond, float64(maxInterval)))}
 }
 
 // wait returns how long to wait at now before the next event.

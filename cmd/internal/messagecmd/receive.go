@@ -44,7 +44,7 @@ func Receive() *cli.Command {
 			&cli.StringFlag{Name: "sql", Usage: "receive only messages that match the AMQP SQL filter `CONDITION`"},
 			&cli.StringFlag{Name: "share", Usage: "join the shared subscription `NAME` of a topic"},
 			&cli.BoolFlag{Name: "durable", Usage: "with --share: make the subscription durable, so that publishers wait for it after the command ends"},
-			&cli.IntFlag{Name: "credit", Value: 100, Usage: "grant credit for `N` messages (prefetch)"},
+			deliveriesFlag("credit", 100, "grant credit for `N` messages (prefetch)"),
 			command.TimeoutFlag(0, "exit when no message has arrived for `TIME`"),
 			&cli.BoolFlag{Name: "drain", Usage: "exit once idle (the same as --timeout 1s)"},
 			&cli.BoolFlag{Name: "accept", Usage: "accept messages (the default)"},
@@ -93,8 +93,6 @@ func receive(c *cli.Context) error {
 		return command.Usagef("--accept, --reject, --release, --modify and --hold cannot be used together")
 	case r.here && r.outcome != outcomeModified:
 		return command.Usagef("--undeliverable-here needs --modify")
-	case r.credit < 1:
-		return command.Usagef("--credit must be at least 1, but is %d", r.credit)
 	}
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()

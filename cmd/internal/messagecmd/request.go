@@ -153,9 +153,7 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 	p.ReplyTo = &r.replyTo
 	p.MessageID = cmp.Or[any](p.MessageID, strconv.FormatUint(rand.Uint64(), 36))
 	p.CorrelationID = cmp.Or[any](p.CorrelationID, p.MessageID)
-	returned := closeIfStuck(ctx, r.conn)
 	receipt, err := r.sender.SendWithReceipt(ctx, m, nil)
-	returned()
 	if err != nil {
 		return r.ended(interrupted, ctx, err, "no service took the request to %q", r.address)
 	}

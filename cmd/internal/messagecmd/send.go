@@ -46,7 +46,7 @@ func Send() *cli.Command {
 			"   sluice send amqps://broker.example.com/queue hi --user alice --password env:PW --cacert ca.pem",
 		Flags: slices.Concat([]cli.Flag{
 			command.CountFlag(0, "send `N` messages (default: each TEXT once)"),
-			&cli.Float64Flag{Name: "rate", Usage: "send at most `N` messages per second"},
+			rateFlag("send at most `N` messages per second"),
 			presettledFlag(),
 			windowFlag(),
 			command.TimeoutFlag(0, "give up when no message was sent or settled for `TIME`"),
@@ -78,9 +78,6 @@ func send(c *cli.Context) error {
 	count := t.count()
 	if c.IsSet("count") {
 		count = c.Int("count")
-	}
-	if n := c.Int("window"); n < 1 {
-		return command.Usagef("--window must be at least 1, but is %d", n)
 	}
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
@@ -145,9 +142,7 @@ func (s *sending) run(ctx context.Context, conn *goamqp.Conn, address string) er
 			s.timedOut <- s.diagnoser.cause(interrupted, s.link, s.address) // while the link is still attached
 		})
 	}
-	returned := closeIfStuck(ctx, conn)
 	sendErr := s.send(ctx, conn, sender)
-	returned()
 	s.outstanding.waiting.Wait()
 	stopProgress()
 

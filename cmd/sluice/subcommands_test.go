@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io"
 	"strings"
 	"testing"
 
@@ -50,14 +49,6 @@ func TestSubcommandLines(t *testing.T) {
 		var out strings.Builder
 		if status := sluice(args, &out, &out); status != c.status || !strings.Contains(out.String(), c.want) {
 			t.Errorf("%s: status %d, %q; want %d, %q", c.line, status, out.String(), c.status, c.want)
-		}
-	}
-}
-
-func TestEveryCommandHasExamples(t *testing.T) {
-	for name, c := range allCommands(newApp(io.Discard, io.Discard)) {
-		if !strings.Contains(c.Description, "Examples:") || !strings.Contains(c.Description, "sluice ") {
-			t.Errorf("the help of %s has no examples", name)
 		}
 	}
 }

@@ -42,6 +42,8 @@ func TestAddressSectionsInOneLine(t *testing.T) {
 		{"$share/s/t/a", config.Address{Pattern: "$share/s/t/a", ClientID: "till", Selector: "x = 1", SingleActive: true, DeadLetterAddress: "failed"},
 			`a declared subscription of the client ID "till" with the selector "x = 1", with a single active worker, ` +
 				`a failing job is tried for 5m0s and then goes to "failed"`},
+		{"$share/com.example.Billing/t.orders.#", config.Address{Pattern: "$share/com.example.Billing/t.orders.#", Retry: time.Minute},
+			"a declared subscription, a failing job is tried for 1m0s and then is rejected (no deadLetterAddress)"},
 		{"jms", config.Address{DistributionOmitted: true, KeepSubscription: time.Hour}, "balanced, a named subscription outlives its workers for 1h0m0s"},
 		{"early", config.Address{WorkQueue: true, Retry: time.Second, AcceptWhen: "queued"}, queue +
 			"a failing job is tried for 1s and then is dropped (no deadLetterAddress), a job that is not durable is accepted when it is in memory"},

@@ -46,6 +46,7 @@ log {
 		{"TCP over AMQP", "q.json", `[["router", {"id": "s-${HOSTNAME}", "mode": "interior", "helloMaxAgeSeconds": "3", "metadata": "{\"id\":\"x\"}"}],
 ["listener", {"port": 9090, "role": "normal", "http": true, "httpRootDir": "disabled", "websockets": false, "healthz": true, "metrics": true}],
 ["tcpListener", {"name": "x", "port": 1025, "address": "x"}]]`, "tcpListener is not supported"},
+		{"federated networks", "q.conf", "router {\n mode: interior\n id: A\n}\nnetwork {\n networkId: north\n}\n", "network is not supported"},
 		{"everything indented, and a queue of a broker", "q.conf", `
     router {
         mode: interior

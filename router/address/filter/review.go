@@ -14,7 +14,16 @@ type Mistake struct {
 	Certain      bool   // the result of Wrong does not depend on the message
 }
 
-// A review searches the tokens of a well-formed expression for likely mistakes. Only the filters of clients are reviewed: a
+// ReviewSelector returns the likely mistake in a JMS selector. It returns nil if there is none, or if the selector is invalid.
+func ReviewSelector(text string) *Mistake {
+	c, err := parseExpression(formSelector, text)
+	if err != nil {
+		return nil
+	}
+	return c.review.mistake()
+}
+
+// A review searches the tokens of a well-formed expression for likely mistakes. Only the filters that people write are reviewed: a
 // review has no influence on the meaning of a Key.
 type review struct {
 	form   form

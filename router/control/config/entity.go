@@ -237,6 +237,10 @@ func (g *given) parseEnum(r *reporter) bool {
 		g.text = g.attr.Enum[n]
 		return true
 	}
+	if reason := unsupportedRoles[g.text]; reason != "" && g.attr.Name == "role" {
+		r.mistake(v.pos, "role %s is not supported, because %s", g.text, reason) // no repair: without its role, a listener admits clients
+		return false
+	}
 	near := schema.Nearest(v.text, g.attr.Enum)
 	if len(g.attr.Enum) <= mostChoices {
 		return g.wrong(near, r)

@@ -34,15 +34,39 @@ var formerAttributes = map[string]string{
 // renamed are those of formerAttributes whose values are still the same.
 var renamed = map[string]bool{"host": true, "id": true}
 
-// sectionsWithout are sections of Qpid Dispatch that sluice does not do the work of.
-var sectionsWithout = []string{"tcpListener", "tcpConnector", "httpListener", "httpConnector"}
+// Reasons and remedies for unsupported features of Qpid Dispatch and skupper-router.
+const (
+	onlyAMQP     = "sluice carries only AMQP; use another program for other traffic"
+	noFederation = "sluice cannot federate networks as skupper-router does; join the routers in one mesh"
+	onlySkupper  = "it has a meaning only for skupper-router; remove it"
+)
+
+// unsupportedSections, unsupportedAttributes and unsupportedRoles give the reason for each name.
+var (
+	unsupportedSections = map[string]string{
+		"tcpListener": onlyAMQP, "tcpConnector": onlyAMQP, "httpListener": onlyAMQP, "httpConnector": onlyAMQP, "listenerAddress": onlyAMQP,
+		"network": noFederation, "site": onlySkupper,
+	}
+	unsupportedAttributes = map[string]string{
+		"router.vanId": onlySkupper, "router.dataConnectionCount": onlySkupper, "router.unreachableHoldoffSeconds": onlySkupper,
+		"router.dropTcpConnections": onlySkupper, "sslProfile.ordinal": onlySkupper, "sslProfile.oldestValidOrdinal": onlySkupper,
+	}
+	unsupportedRoles = map[string]string{
+		"inter-network": noFederation + ", with role: inter-router",
+		"inter-edge":    "sluice cannot join edge routers to each other as skupper-router does; connect each to an interior router, with role: edge",
+	}
+)
+
+// unsupported returns the error for a section or attribute that another router has. Migration leaves it out.
+func unsupported(pos Position, name, reason string) Problem {
+	return Problem{Pos: pos, Repair: &Repair{Pos: pos}, Text: name + " is not supported, because " + reason}
+}
 
 // unknownSection reports a section with an unknown name. If its name is only
 // misspelled, the section that was meant is returned.
 func unknownSection(s section, r *reporter) *schema.Entity {
-	if name := schema.CamelCase(s.name); slices.Contains(sectionsWithout, name) {
-		r.add(Problem{Pos: s.pos, Repair: &Repair{Pos: s.pos},
-			Text: name + " is not supported, because sluice carries only AMQP; use another program for other traffic"})
+	if name := schema.CamelCase(s.name); unsupportedSections[name] != "" {
+		r.add(unsupported(s.pos, name, unsupportedSections[name]))
 		return nil
 	}
 	if s.name == userSection {
@@ -68,6 +92,10 @@ func unknownSection(s section, r *reporter) *schema.Entity {
 
 // unknownAttribute reports an attribute that a section does not have.
 func unknownAttribute(a attr, e *schema.Entity, r *reporter) {
+	if reason := unsupportedAttributes[e.FileName()+"."+schema.CamelCase(a.name)]; reason != "" {
+		r.add(unsupported(a.pos, a.name, reason))
+		return
+	}
 	known := e.Settable()
 	near := schema.Nearest(a.name, known)
 	if former := formerAttributes[e.FileName()+"."+schema.CamelCase(a.name)]; former != "" {

@@ -105,7 +105,7 @@ func resemblesName(text string) bool {
 
 // knownNames returns the present and former names of sections and attributes.
 var knownNames = sync.OnceValue(func() []string {
-	names := slices.Concat(schema.FileNames(), sectionsWithout, slices.Collect(maps.Keys(formerSections)), []string{userSection, siteAttribute})
+	names := slices.Concat(schema.FileNames(), slices.Collect(maps.Keys(unsupportedSections)), slices.Collect(maps.Keys(formerSections)), []string{userSection, siteAttribute})
 	for _, section := range schema.FileNames() {
 		for _, a := range schema.ByFileName(section).Attributes {
 			names = append(append(names, a.Name), a.OldNames...)

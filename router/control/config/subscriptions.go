@@ -7,6 +7,7 @@ import (
 
 	"sluice/router/address"
 	"sluice/router/address/filter"
+	respelling "sluice/router/address/spelling"
 	"sluice/router/address/subscription"
 )
 
@@ -56,7 +57,7 @@ func (a *Address) Declaration() (*Declaration, error) {
 
 // checkDeclaration reports the errors in a declaration that can be found without reading other sections.
 func (b *builder) checkDeclaration(e *entity, a *Address) {
-	switch _, err := a.Declaration(); {
+	switch d, err := a.Declaration(); {
 	case err != nil && strings.HasPrefix(err.Error(), "selector"):
 		b.mistake(e.posOf("selector"), "%v", err)
 	case err != nil:
@@ -68,6 +69,8 @@ func (b *builder) checkDeclaration(e *entity, a *Address) {
 		if g := e.get("keepSubscriptionSeconds"); g != nil && !g.isDefault() {
 			b.needless(g.pos, "keepSubscriptionSeconds has no effect on a declared subscription, which is kept for ever")
 		}
+		b.reviewTopic(e, d.Spec)
+		b.reviewSelector(e, a.Selector)
 	default:
 		for _, name := range []string{"selector", "clientId"} {
 			if e.text(name) != "" {
@@ -75,6 +78,28 @@ func (b *builder) checkDeclaration(e *entity, a *Address) {
 			}
 		}
 	}
+}
+
+// reviewTopic warns of a declared topic in another product's syntax, which would match none of the intended messages.
+func (b *builder) reviewTopic(e *entity, s subscription.Spec) {
+	t := respelling.Translate(s.Address, func(name string) bool { return name == s.Address })
+	if t.Wildcard || t.LosesWord || t.Options {
+		s.Address = t.Address
+		b.warn(e.posOf("pattern"), "the pattern has another product's spelling: %s; write %s", t.Why, quoted(s.Public()))
+	}
+}
+
+// reviewSelector warns of a declared selector that is legal, but probably does not select the intended messages.
+func (b *builder) reviewSelector(e *entity, selector string) {
+	m := filter.ReviewSelector(selector)
+	if m == nil {
+		return
+	}
+	remedy := "correct it"
+	if m.Right != "" {
+		remedy = "write " + m.Right
+	}
+	b.warn(e.posOf("selector"), "the selector has a likely mistake: %s %s; %s", m.Wrong, m.Why, remedy)
 }
 
 // checkDeclaredTopics reports an error for each declared subscription whose topic cannot have it.

@@ -28,3 +28,27 @@ func TestDeclarationsAreChecked(t *testing.T) {
 		}
 	}
 }
+
+func TestLikelyMistakesInDeclarationsCauseWarnings(t *testing.T) {
+	for section, want := range map[string]string{
+		`pattern: "$share/billing/events/*/paid", selector: "region = 'north'"`: "",
+		`pattern: "$share/billing/events/c++"`:                                  "",
+		`pattern: "$share/billing/topic/news"`:                                  "",
+		`pattern: "$share/billing/events/+/paid"`:                               `+ is not a wildcard; write "$share/billing/events/*/paid"`,
+		`pattern: "$share/billing/+.paid"`:                                      `+ is not a wildcard; write "$share/billing/*.paid"`,
+		`pattern: "$share/billing/events.>"`:                                    `> is not a wildcard; write "$share/billing/events.#"`,
+		`pattern: "$share/billing/events/order*"`:                               "* is a wildcard only as a whole word",
+		`pattern: "$share/billing/events?consumer.retroactive=true"`:            "its options are part of the name",
+		`pattern: "$share/billing/events/#", selector: 'region = "north"'`:      "; write region = 'north'",
+		`pattern: "$share/billing/events/#", selector: "n BETWEEN 9 AND 1"`:     "the selector has a likely mistake",
+	} {
+		text := "listener: {host: localhost}\naddress:\n- {prefix: events, distribution: topic}\n- {" + section + "}\n"
+		if mistakes := mistakesOf("a.yaml", text); mistakes != "" {
+			t.Errorf("%s: %s", section, mistakes)
+		}
+		got := warningsOf("a.yaml", text)
+		if (got == "") != (want == "") || !strings.Contains(got, want) || (want != "" && !strings.Contains(got, "a.yaml:4:")) {
+			t.Errorf("%s: %q, want %q in line 4", section, got, want)
+		}
+	}
+}

@@ -28,7 +28,7 @@ func TestLongNameOfUser(t *testing.T) {
 func TestUseOfKeys(t *testing.T) {
 	const key = `{"keys":[{"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo","use":"USE"}]}`
 	for use, may := range map[string]bool{"": true, "sig": true, "enc": false} {
-		if keys, err := parseKeys([]byte(strings.Replace(key, "USE", use, 1))); (len(keys) == 1) != may {
+		if keys, _, err := parseKeys([]byte(strings.Replace(key, "USE", use, 1))); (len(keys) == 1) != may {
 			t.Errorf("a key for %q: %d keys, %v", use, len(keys), err)
 		}
 	}

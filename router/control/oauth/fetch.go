@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -72,7 +73,11 @@ func (p *Provider) fetch(ctx context.Context) ([]key, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys, err := parseKeys(data)
+	keys, skipped, err := parseKeys(data)
+	if len(skipped) > 0 && !slices.Equal(skipped, p.skipped) {
+		p.log.Warn().Strs("reasons", skipped).Msg("the router cannot use some keys of the identity provider, so it refuses the tokens that they sign")
+	}
+	p.skipped = skipped
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", at, err)
 	}

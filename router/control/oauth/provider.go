@@ -36,6 +36,8 @@ type Provider struct {
 	log     zerolog.Logger
 	wanted  chan struct{} // a login waits for a fetch
 
+	skipped []string // why the last fetch has left keys out; owned by Run
+
 	mu      sync.Mutex                              // guards the fields below
 	keys    []key                                   // the slice does not change
 	seen    auth.Memory[[sha256.Size]byte, verdict] // what is known of tokens by the keys

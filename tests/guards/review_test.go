@@ -167,7 +167,8 @@ func TestChangedCRLFileClosesOnlyTheRevoked(t *testing.T) {
 	bob.alive()
 }
 
-// The router reads a changed caCertFile without a reload, but not one that is missing or half written.
+// A reload applies the removal of a CA at once, but not a caCertFile that is missing or half written. Without a reload, a removal
+// takes ten seconds, which package tlsprofile tests in fake time.
 func TestChangedCAFileClosesOnlyItsClients(t *testing.T) {
 	r := &rig{T: t, credentials: newCredentials(t), role: "normal", transport: transport{tls: true}}
 	r.listener = loginRequired + "saslMechanisms: EXTERNAL PLAIN"
@@ -189,6 +190,8 @@ func TestChangedCAFileClosesOnlyItsClients(t *testing.T) {
 		removed.alive()
 	}
 	must(t, os.Rename(filepath.Join(r.dir, "other"), path))
+	_, err = r.running.Reload(unchanged)
+	must(t, err)
 	removed.want("no longer trusted")
 	kept.alive()
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/asn1"
 	"errors"
 	"fmt"
+	"math/big"
 	"slices"
 	"strings"
 	"sync"
@@ -23,7 +24,8 @@ const (
 	oidDistributionPoints = "2.5.29.31"
 	oidAuthorityKeyID     = "2.5.29.35"
 
-	reasonRemoveFromCRL = 8
+	reasonCertificateHold = 6
+	reasonRemoveFromCRL   = 8
 )
 
 // A crl is a certificate revocation list, indexed for handshakes.
@@ -31,8 +33,11 @@ type crl struct {
 	*x509.RevocationList
 	issuer      string // canonical name
 	revoked     map[string]bool
+	held        map[string]bool // the revoked certificates that are only on hold
+	released    map[string]bool // the certificates with the reason removeFromCRL
 	scope       crlScope
 	delta       bool
+	base        *big.Int // the number of the oldest complete CRL that a delta applies to
 	unsupported error    // why the list cannot vouch for a certificate
 	signatures  sync.Map // a CA's public key → whether it has signed the list; hashing a large list is slow
 }
@@ -95,14 +100,20 @@ func parseCRL(der []byte) (*crl, error) {
 		return nil, err
 	}
 	l := &crl{issuer: canonicalName(list.Issuer), revoked: make(map[string]bool, len(list.RevokedCertificateEntries))}
+	l.held, l.released = map[string]bool{}, map[string]bool{}
 	unknown := func(e pkix.Extension) {
 		if e.Critical {
 			l.unsupported = fmt.Errorf("it has the unsupported critical extension %s", e.Id)
 		}
 	}
 	for _, entry := range list.RevokedCertificateEntries {
-		if entry.ReasonCode != reasonRemoveFromCRL {
-			l.revoked[entry.SerialNumber.Text(16)] = true
+		switch serial := entry.SerialNumber.Text(16); entry.ReasonCode {
+		case reasonRemoveFromCRL:
+			l.released[serial] = true
+		case reasonCertificateHold:
+			l.revoked[serial], l.held[serial] = true, true
+		default:
+			l.revoked[serial] = true
 		}
 		for _, e := range entry.Extensions {
 			unknown(e)
@@ -112,6 +123,9 @@ func parseCRL(der []byte) (*crl, error) {
 		switch e.Id.String() {
 		case oidDeltaCRL:
 			l.delta = true
+			if _, err := asn1.Unmarshal(e.Value, &l.base); err != nil {
+				l.base = nil // it can still revoke, but updates no other list
+			}
 		case oidIssuingPoint:
 			if _, err := asn1.Unmarshal(e.Value, &l.scope); err != nil {
 				return nil, errors.New("malformed issuing distribution point")
@@ -126,7 +140,7 @@ func parseCRL(der []byte) (*crl, error) {
 	}
 	l.RevocationList = &x509.RevocationList{ // without the entries, which take far more memory than the index
 		Raw: list.Raw, RawTBSRevocationList: list.RawTBSRevocationList, Signature: list.Signature, SignatureAlgorithm: list.SignatureAlgorithm,
-		Issuer: list.Issuer, AuthorityKeyId: list.AuthorityKeyId, ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate,
+		Issuer: list.Issuer, AuthorityKeyId: list.AuthorityKeyId, ThisUpdate: list.ThisUpdate, NextUpdate: list.NextUpdate, Number: list.Number,
 	}
 	return l, nil
 }
@@ -215,6 +229,14 @@ func (l *crl) covers(c *x509.Certificate) bool {
 func (l *crl) supersedes(old *crl, now time.Time) bool {
 	return !l.delta && l.unsupported == nil && l.issuer == old.issuer && bytes.Equal(l.scope.Raw, old.scope.Raw) &&
 		l.ThisUpdate.After(old.ThisUpdate) && !l.ThisUpdate.After(now)
+}
+
+// updates reports whether l is a delta that has the changes since old, which is from the same CA (RFC 5280 §5.2.4).
+func (l *crl) updates(old *crl) bool {
+	if l.base == nil || l.Number == nil || old.Number == nil || l.unsupported != nil || !bytes.Equal(l.scope.Raw, old.scope.Raw) {
+		return false
+	}
+	return l.base.Cmp(old.Number) <= 0 && old.Number.Cmp(l.Number) < 0
 }
 
 // checkTime returns an error outside the list's validity period.

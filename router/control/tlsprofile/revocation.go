@@ -32,7 +32,7 @@ func (r *revocation) check(chain []*x509.Certificate, now time.Time) error {
 	var unknown error // revocation anywhere in the chain is the better explanation
 	for i, c := range chain[:len(chain)-1] {
 		lists, err := r.issuedBy(chain[i+1], now)
-		if err := checkListed(lists, c); err != nil {
+		if err := checkListed(r.withoutLiftedHolds(lists, c, now), c); err != nil {
 			return err
 		}
 		if err == nil {
@@ -52,6 +52,24 @@ func checkListed(lists []*crl, c *x509.Certificate) error {
 		return fmt.Errorf("the certificate of %s %w", c.Subject, errRevoked)
 	}
 	return nil
+}
+
+// withoutLiftedHolds leaves out the lists whose hold on c the newest delta has lifted (RFC 5280 §6.3.3). The lists must have
+// been verified. A delta that is not current lifts nothing, and none lifts a revocation for another reason.
+func (r *revocation) withoutLiftedHolds(lists []*crl, c *x509.Certificate, now time.Time) []*crl {
+	serial := c.SerialNumber.Text(16)
+	return slices.DeleteFunc(slices.Clone(lists), func(old *crl) bool {
+		if !old.held[serial] {
+			return false
+		}
+		var newest *crl
+		for _, l := range lists {
+			if l.updates(old) && !now.Before(l.ThisUpdate) && (newest == nil || l.Number.Cmp(newest.Number) > 0) {
+				newest = l
+			}
+		}
+		return newest != nil && newest.released[serial] && (r.allowExpired || newest.checkTime(now) == nil)
+	})
 }
 
 func (r *revocation) namedFor(issuer pkix.Name) []*crl {

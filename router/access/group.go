@@ -57,6 +57,10 @@ func (p Principal) checkRights(action Action, text string) *amqp.Error {
 		return r.checkChange()
 	case action == CloseConnection:
 		return cmp.Or(r.checkChange(), require(r.Close, errClose))
+	case action == NameUser:
+		return require(p.mayName(text), errUserID)
+	case action == RelayUser:
+		return require(r.EdgeProxy || p.mayName(text), errUserID)
 	case r.Unconfined:
 		return nil
 	}
@@ -89,10 +93,6 @@ func (p Principal) checkRights(action Action, text string) *amqp.Error {
 		return require(r.mayUseCapability(amqp.Symbol(text)), errLink)
 	case SetPhase:
 		return require(r.maySetPhase(text), errPhase)
-	case NameUser:
-		return require(p.mayName(text), errUserID)
-	case RelayUser:
-		return require(r.EdgeProxy || p.mayName(text), errUserID)
 	case ServeSenders:
 		return checkServing(r.mayReceive(text), text, "sources")
 	case ServeReceivers:

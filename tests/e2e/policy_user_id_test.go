@@ -70,7 +70,7 @@ func TestRequireUserID(t *testing.T) {
 					t.Errorf("%d messages have arrived, want all but %v", got, want)
 				}
 				if kind != "pre-settled" {
-					out.Until("the error names the remedy", "disposition first=1 settled ~unauthorized-access ~requireUserId ~anonymous ~populateJMSXUserID")
+					out.Until("the error names the remedy", "disposition first=1 settled ~unauthorized-access ~requireUserId ~anonymous ~populateJMSXUserID ~jms.username")
 				}
 				if detached := out.All("detach"); len(detached) > 0 {
 					t.Error(detached)

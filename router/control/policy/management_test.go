@@ -13,6 +13,7 @@ func TestWhoMayChangeTheRouter(t *testing.T) {
 		remote    = "from other machines;"
 		anonymous = "from other machines without a login;"
 		mesh      = "with the credentials of a mesh;"
+		connector = "for a peer that a connector leads to;"
 		forbidden = "because the user's group has allowManagementChanges: no"
 	)
 	targets := func(items ...string) *config.Group { return &config.Group{Targets: items, AllowDynamicSource: true} }
@@ -23,6 +24,7 @@ func TestWhoMayChangeTheRouter(t *testing.T) {
 	yes := &config.Group{Targets: []string{"*"}, ManagementForAll: true}
 	no := &config.Group{Targets: []string{"$management"}, ReadOnlyManagement: true}
 	user, nobody, site := Caller{User: "a"}, Caller{User: Anonymous}, Caller{User: "a", Enrolled: true}
+	dialled := Caller{User: Anonymous, Connector: true}
 	edge := user.At(&config.Listener{Role: config.RoleEdge})
 	for name, c := range map[string]struct {
 		caller Caller
@@ -38,7 +40,10 @@ func TestWhoMayChangeTheRouter(t *testing.T) {
 		"no policy, granted by name":  {granted("$management"), nil, ""},
 		"wildcard":                    {user, targets("*"), remote},
 		"wildcard, local":             {Caller{User: "a", Local: true}, targets("*"), ""},
-		"wildcard, connector":         {Caller{User: Anonymous, Connector: true}, targets("*"), ""},
+		"wildcard, connector":         {dialled, targets("*"), connector},
+		"no policy, connector":        {dialled, nil, connector},
+		"named for a connector":       {dialled, &config.Group{Targets: []string{"$management"}}, ""},
+		"allowed for a connector":     {dialled, yes, ""},
 		"wildcard pattern":            {user, patterns("#"), remote},
 		"all with a dollar":           {user, targets("$*"), remote},
 		"named":                       {user, targets("*", "$management"), ""},

@@ -49,7 +49,7 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 		}
 		batch = slices.DeleteFunc(batch, func(d *links.Delivery) bool { return g.astray(r, d) })
 	}
-	if restricted && g.of.checksUserID(false) {
+	if g.of.Rights != nil && g.of.checksUserID(false) {
 		batch = g.withValidUserIDs(r, batch)
 	}
 	watched := restricted || g.of.Rights != nil || g.of.Local || g.of.OnRequest != nil

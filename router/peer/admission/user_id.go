@@ -63,7 +63,8 @@ func (c *Connection) checkMissingUserID(to string) *amqp.Error {
 		name = "the sender's user name"
 	}
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, "the message has no user-id, which the policy of router %s requires (requireUserId); "+
-		"set the message property user-id to %s (in Qpid JMS, with jms.populateJMSXUserID=true)", c.router.Identity.ID, name)
+		"set the message property user-id to %s (in Qpid JMS, with jms.populateJMSXUserID=true, "+
+		"and with that name in jms.username if the login is a certificate)", c.router.Identity.ID, name)
 }
 
 // checkUserID decides whether the peer may send a message with the given user-id, which is nil if it is unknown. The routed

@@ -36,6 +36,7 @@ func TestUpgradeRemediesLoad(t *testing.T) {
 		{"authenticatePeer requireSsl allowInsecure", "sslProfile: {name: tls, certFile: c}\nlistener: {sslProfile: tls, saslUsersFile: users, %s}"},
 		{"connectionPerClient", "connector: {name: b, host: 127.0.0.1, role: route-container, %s}\nlinkRoute: {prefix: $cbs, direction: in, connection: b}"},
 		{"peerIds", policy + "router: {mode: interior, id: A}\nlistener: [{port: 1, saslUsersFile: u, requireSsl: no}, {port: 2, role: inter-router, saslUsersFile: u, requireSsl: no, %s}]"},
+		{"policyVhost", policy + "vhost: {hostname: $default, groups: {$connector: {targets: $management}}}\nconnector: {host: localhost, %s}"},
 		{"websockets", "listener: {http: yes, %s}"},
 		{"role", "router: {mode: interior, id: A}\nlistener: {host: localhost, %s}"},
 		{"protocols ciphers", "sslProfile: {name: tls, %s}"},

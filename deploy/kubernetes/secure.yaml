@@ -109,6 +109,7 @@ data:
         name: health
         host: ""
         port: 8672
+        authenticatePeer: no
         http: yes
         websockets: no
     }
@@ -191,6 +192,7 @@ data:
         name: health
         host: ""
         port: 8672
+        authenticatePeer: no
         http: yes
         websockets: no
     }
@@ -1100,7 +1102,7 @@ spec:
         app.kubernetes.io/instance: sluice
         app.kubernetes.io/component: edge
       annotations:
-        checksum/config: e813fde7dffba8aee53c81a871623b039cc81a75e4694a986862a0c6293ef212
+        checksum/config: 54a37f25ed950da67f63914e8ac771587af6555fdaeced2c8c4827ca300932d1
     spec:
       # The router has shutdown.delaySeconds and shutdown.timeoutSeconds, and a little more.
       terminationGracePeriodSeconds: 40
@@ -1228,7 +1230,7 @@ spec:
         app.kubernetes.io/instance: sluice
         app.kubernetes.io/component: router
       annotations:
-        checksum/config: 5b8d2dc722889f0b4d2210510b39db6ae90422f3a27066188a895d3533f030ee
+        checksum/config: 12a43f8385cae8e8cca106479f6f1a31eeeabce9bbe46ac0ebe6aaf76a54de6c
     spec:
       # The router has shutdown.delaySeconds and shutdown.timeoutSeconds, and a little more.
       terminationGracePeriodSeconds: 40

@@ -103,6 +103,9 @@ func (d Dialer) handshakes(address string) (list []handshake) {
 	if d.TunnelTLS != nil {
 		subprotocol = websocket.Tunnel
 	}
+	if d.Proxy != nil && d.Proxy.TLS != nil {
+		list = append(list, handshake{"the proxy " + d.Proxy.Address, "the TLS handshake", d.Proxy.startTLS})
+	}
 	if d.Proxy != nil {
 		list = append(list, handshake{"the proxy " + d.Proxy.Address, "the CONNECT request", func(p *Peer) error { return d.Proxy.connect(p.Conn, address) }})
 	}

@@ -2,6 +2,7 @@ package listen
 
 import (
 	"bufio"
+	"crypto/tls"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -18,6 +19,17 @@ const maxProxyResponse = 16 << 10
 type HTTPProxy struct {
 	Address            string // host:port
 	Username, Password string // for Basic authentication, if there is a Username
+
+	TLS func() *tls.Config // returns the settings for the next connection to the proxy; nil for a proxy without TLS
+}
+
+// startTLS encrypts a connection to the proxy. That says nothing about the peer at the end of the tunnel, so conn gets no TLS state.
+func (p *HTTPProxy) startTLS(conn *Peer) error {
+	err := conn.startTLS(p.TLS(), func(err error) error {
+		return fmt.Errorf("the TLS handshake with the proxy %s failed: %w; check that the proxy uses TLS, and that its CA is trusted", p.Address, err)
+	})
+	conn.TLS = nil
+	return err
 }
 
 // connect turns a connection to the proxy into one to address.

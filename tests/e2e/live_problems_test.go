@@ -3,6 +3,7 @@ package e2e
 import (
 	"errors"
 	"regexp"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -335,6 +336,9 @@ func TestLive_ShortageNamesItsCause(t *testing.T) {
 		p.add("surplus before a receiver has stalled", st.Surplus(), "ID")
 		wait(6)
 		p.add("router", st.Overview(), "Shortage MemoryWaits")
+		if text := st.PublicShortage(); text == "" || strings.Contains(text, "flood") {
+			t.Errorf("probes read %q", text)
+		}
 		p.add("problem", st.Problems(), "Kind Peers")
 		for _, id := range st.Connections() {
 			c, _ := st.Connection(id)

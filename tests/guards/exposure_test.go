@@ -75,7 +75,12 @@ func entrances(t *testing.T, c *credentials) []entrance {
 		{name: "certificate or password", listener: attributes{"saslMechanisms": "EXTERNAL PLAIN", "sslProfile": "tls", "saslUsersFile": users}, login: alice},
 		{name: "mesh user", listener: attributes{"meshClients": true, "sslProfile": "mesh"}, sections: site, login: alice, roots: siteCA, kinds: []string{"normal"}},
 		{name: "authenticatePeer: no", listener: attributes{"authenticatePeer": false}, login: new(login), open: true},
-		{name: "optional users", listener: attributes{"authenticatePeer": false, "saslUsersFile": users}, login: alice, open: true},
+		{name: "optional users", listener: attributes{"authenticatePeer": false, "saslUsersFile": users, "requireSsl": false}, login: alice, open: true},
+		{name: "required users without TLS", listener: attributes{"authenticatePeer": true, "saslUsersFile": users}, refusal: "passwords to 0.0.0.0:0 in clear text"},
+		{name: "allowInsecure with users", listener: attributes{"allowInsecure": true, "saslUsersFile": users}, login: alice},
+		{name: "allowInsecure with Cyrus", listener: attributes{"allowInsecure": true}, router: "saslConfigDir: DIR", login: &login{user: "test@domain.com", password: "secret"}},
+		{name: "allowInsecure with tokens", listener: attributes{"allowInsecure": true, "oauthProvider": "idp"}, sections: provider, login: token, kinds: forClients},
+		{name: "allowInsecure with optional users", listener: attributes{"allowInsecure": true, "authenticatePeer": false, "saslUsersFile": users}, login: alice, open: true},
 		{name: "allowInsecure", listener: attributes{"allowInsecure": true}, login: new(login), open: true},
 		{name: "ANONYMOUS", listener: attributes{"saslMechanisms": "ANONYMOUS"}, login: new(login), open: true},
 	}

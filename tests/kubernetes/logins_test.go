@@ -89,6 +89,7 @@ func TestStatedChoicesAreAccepted(t *testing.T) {
 	for attributes, open := range map[string]bool{
 		"allowInsecure: true":                                                true,
 		`allow-insecure: "Yes"`:                                              true,
+		"saslUsersFile: /users, allowInsecure: true":                         false,
 		"saslUsersFile: /users, requireSsl: false":                           false,
 		"saslUsersFile: /users, saslMechanisms: SCRAM-SHA-256":               false,
 		"saslUsersFile: /users, sslProfile: clients, authenticatePeer: null": false,
@@ -109,6 +110,22 @@ func TestStatedChoicesAreAccepted(t *testing.T) {
 		_, own, found := strings.Cut(text, "name: own")
 		if own, _, _ = strings.Cut(own, "}"); !found || strings.Contains(own, "authenticatePeer: yes") || strings.Contains(text, "allowInsecure") {
 			t.Errorf("the chart changes the choice %s:\n%s", attributes, text)
+		}
+	}
+}
+
+// The dashboard needs the series by address, but the line that allows them must not turn off a login.
+func TestNamesAtThePortForMonitoring(t *testing.T) {
+	for values, open := range map[string]bool{
+		"":                           true,
+		"monitoring: {names: false}": false,
+		"listeners: {health: {saslUsersFile: /u, requireSsl: false}}":                         false,
+		"listeners: {health: {saslUsersFile: /u, allowInsecure: true}}":                       false,
+		"listeners: {health: {saslUsersFile: /u, requireSsl: false, authenticatePeer: true}}": false,
+	} {
+		_, health, _ := strings.Cut(render(t, withLogins+values)["ConfigMap sluice-router"].Data["router.conf"], "name: health")
+		if health, _, _ = strings.Cut(health, "}"); strings.Contains(health, "authenticatePeer: no") != open {
+			t.Errorf("%s:\n%s", values, health)
 		}
 	}
 }

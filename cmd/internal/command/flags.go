@@ -27,11 +27,14 @@ func TimeoutFlag(value time.Duration, usage string) cli.Flag {
 	return &cli.DurationFlag{Name: "timeout", Aliases: []string{"t"}, Value: value, Usage: usage, Action: check}
 }
 
-// AllowInsecureFlag is --allow-insecure, which accompanies --listen and --http.
-func AllowInsecureFlag() cli.Flag {
+// AllowsOpenListeners is the effect of --allow-insecure on --listen and --http.
+const AllowsOpenListeners = "let other machines use --listen and --http without a login"
+
+// AllowInsecureFlag is --allow-insecure, with the text that says what it allows.
+func AllowInsecureFlag(usage string) cli.Flag {
 	return &cli.BoolFlag{
 		Name: "allow-insecure", EnvVars: []string{"SLUICE_ALLOW_INSECURE"}, DisableDefaultText: true,
-		Usage: "let other machines use --listen and --http without a login",
+		Usage: usage,
 	}
 }
 

@@ -101,7 +101,7 @@ func settings(e *schema.Entity, names []string, row []any) map[string]any {
 			given[name] = v
 		}
 	}
-	for _, name := range []string{"connectionPerClient", "distribution", "maxFrameSize", "wholeBytes"} {
+	for _, name := range []string{"authenticatePeer", "connectionPerClient", "distribution", "maxFrameSize", "wholeBytes"} {
 		if i := slices.Index(names, name+"Omitted"); i >= 0 && i < len(row) && row[i] == true {
 			delete(given, name)
 		}

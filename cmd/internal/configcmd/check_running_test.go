@@ -35,7 +35,7 @@ func TestSettingsOfARunningListener(t *testing.T) {
 func TestPasswordsThatCannotBeCompared(t *testing.T) {
 	const (
 		connector = "connector: {name: c, host: localhost, port: 5672"
-		proxy     = "proxyProfile: {name: p, host: h, port: 3128"
+		proxy     = "proxyProfile: {name: p, host: localhost, port: 3128"
 	)
 	for _, c := range []struct{ running, file, want string }{
 		{connector + "}", connector + "}", ""},

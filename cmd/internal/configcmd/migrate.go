@@ -10,6 +10,7 @@ import (
 	"sluice/cmd/internal/command"
 	"sluice/cmd/internal/migrate"
 	"sluice/cmd/internal/render"
+	"sluice/router/control/config"
 )
 
 // Migrate returns the command "sluice migrate".
@@ -23,26 +24,33 @@ func Migrate() *cli.Command {
 			"that behaviour, and reports each such line as insecure. With --to, writes the result to\n" +
 			"a directory, along with the users and certificates of Qpid Dispatch. Works offline and\n" +
 			"overwrites nothing. Exit status 1 if an error needs manual correction.\n\n" +
-			"With --from sluice, give all files of the router. They become one file.\n\n" +
+			"For an earlier release, give all files of the router. They become one file. --from sluice\n" +
+			"is for 0.9, and keeps the logins and TLS that 0.9 required by default. A file of 0.8 or\n" +
+			"earlier, whose listeners were open by default, needs --from sluice-0.8.\n\n" +
 			"Examples:\n" +
 			"   sluice migrate /etc/qpid-dispatch/qdrouterd.conf\n" +
 			"   sluice migrate /etc/qpid-dispatch/qdrouterd.conf --to /etc/sluice\n" +
 			"   sluice migrate --from sluice /etc/sluice/sluice.conf > new.conf",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "write sluice.conf, users and certificates into `DIR`"},
-			&cli.StringFlag{Name: "from", Value: "dispatch", Usage: "report the differences from `PRODUCT`: dispatch, or sluice for an earlier release"},
+			&cli.StringFlag{Name: "from", Value: "dispatch", Usage: "the `PRODUCT` that ran the file: dispatch, sluice for 0.9, or sluice-0.8 for 0.8 and earlier"},
 		},
 		Action: migrateAction,
 	}
 }
 
+// predecessors has the values of --from.
+var predecessors = map[string]config.Predecessor{
+	"dispatch": config.Dispatch, "sluice": config.Sluice09, "sluice-0.9": config.Sluice09, "sluice-0.8": config.Sluice08,
+}
+
 // planMigration reads the old configuration. It also returns a name for the product that ran it.
 func planMigration(c *cli.Context) (plan *migrate.Plan, former string, err error) {
-	switch from := c.String("from"); {
-	case from != "dispatch" && from != "sluice":
-		return nil, "", command.Usagef("--from must be dispatch or sluice, but is %q", from)
-	case from == "sluice" && c.NArg() > 0:
-		plan, err = migrate.NewUpgrade(c.Args().Slice(), c.String("to"))
+	switch from, known := predecessors[c.String("from")]; {
+	case !known:
+		return nil, "", command.Usagef("--from must be dispatch, sluice or sluice-0.8, but is %q", c.String("from"))
+	case from != config.Dispatch && c.NArg() > 0:
+		plan, err = migrate.NewUpgrade(c.Args().Slice(), c.String("to"), from)
 		return plan, "the earlier release", err
 	case c.NArg() != 1:
 		return nil, "", command.Usagef("migrate needs the name of one configuration file, such as /etc/qpid-dispatch/qdrouterd.conf")

@@ -28,7 +28,7 @@ func meshRenewCommand() *cli.Command {
 			"   sluice mesh renew --dir /etc/billing/mesh",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "via", Usage: "reach the mesh at `ADDRESS`, and remember it for later renewals"},
-			meshProxyFlag(), httpsCAFlag(),
+			meshProxyFlag(), httpsCAFlag(), command.AllowInsecureFlag(allowsProxyPassword),
 		},
 	}, meshRenew)
 }
@@ -85,8 +85,10 @@ func clientOptions(c *cli.Context) (o enroll.JoinOptions, err error) {
 	if o.Proxy, err = proxyFlag(c); err != nil {
 		return o, err
 	}
-	o.HTTPSRoots, err = httpsRoots(c)
-	return o, err
+	if o.HTTPSRoots, err = httpsRoots(c); err != nil {
+		return o, err
+	}
+	return o, checkProxyEncryption(c, o.Proxy)
 }
 
 func joinClient(c *cli.Context, dir enroll.Dir, token enroll.Token) error {

@@ -2,6 +2,7 @@ package meshcmd
 
 import (
 	"cmp"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -31,17 +32,19 @@ func meshJoinCommand() *cli.Command {
 			"   sluice mesh join file:rome.token\n" +
 			"   sluice mesh join - --proxy http://proxy.example.com:3128",
 		Flags: append(siteFlags(),
-			viaFlag(), meshProxyFlag(), httpsCAFlag(),
+			command.AllowInsecureFlag(command.AllowsOpenListeners+", and "+allowsProxyPassword), viaFlag(), meshProxyFlag(), httpsCAFlag(),
 			&cli.BoolFlag{Name: "no-discover", Usage: "connect to one site only", DisableDefaultText: true}),
 	}, meshJoin)
 }
+
+const allowsProxyPassword = "send the password of --proxy without TLS"
 
 func meshProxyFlag() cli.Flag {
 	return &cli.StringFlag{Name: "proxy", Usage: "use the HTTP proxy at `URL`, env:NAME or file:PATH"}
 }
 
 func httpsCAFlag() cli.Flag {
-	return &cli.StringFlag{Name: "https-ca", Usage: "trust the CAs in `FILE` for wss, instead of the system's"}
+	return &cli.StringFlag{Name: "https-ca", Usage: "trust the CAs in `FILE` for wss and an https proxy, instead of the system's"}
 }
 
 // httpsRoots returns the CAs in the file of --https-ca, or nil if that option is not given.
@@ -85,6 +88,9 @@ func meshJoin(c *cli.Context, dir enroll.Dir, arg string) error {
 		return err
 	}
 	complete := dir.Has(enroll.ConfigFile)
+	if err := checkProxyEncryption(c, o.Proxy); err != nil && !complete { // a pod repeats the command at every start
+		return err
+	}
 	switch site, err := dir.Join(c.Context, token, o); {
 	case err != nil:
 		return explainJoin(err, o)
@@ -134,9 +140,34 @@ func proxyFlag(c *cli.Context) (*listen.HTTPProxy, error) {
 		text = "http://" + text
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" || u.Hostname() == "" || len(u.Path) > 1 || u.Fragment != "" || u.RawQuery != "" {
-		return nil, command.Usagef("--proxy must be http://[USER:PASSWORD@]HOST:PORT, with special characters percent-encoded")
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" || len(u.Path) > 1 || u.Fragment != "" || u.RawQuery != "" {
+		return nil, command.Usagef("--proxy must be http[s]://[USER:PASSWORD@]HOST:PORT, with special characters percent-encoded")
 	}
 	password, _ := u.User.Password()
-	return &listen.HTTPProxy{Address: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80")), Username: u.User.Username(), Password: password}, nil
+	port := cmp.Or(u.Port(), onlyIf(u.Scheme == "https", "443"), "80")
+	proxy := &listen.HTTPProxy{Address: net.JoinHostPort(u.Hostname(), port), Username: u.User.Username(), Password: password}
+	if u.Scheme == "https" {
+		roots, err := httpsRoots(c)
+		if err != nil {
+			return nil, err
+		}
+		proxy.TLS = func() *tls.Config {
+			return &tls.Config{MinVersion: tls.VersionTLS12, ServerName: u.Hostname(), RootCAs: roots}
+		}
+	}
+	return proxy, nil
+}
+
+// exposesPassword reports whether the password for a proxy, which may be nil, would cross the network in clear text.
+func exposesPassword(p *listen.HTTPProxy) bool {
+	return p != nil && p.Password != "" && p.TLS == nil && isOpen(p.Address)
+}
+
+// checkProxyEncryption is called before the command connects through a proxy, which may be nil.
+func checkProxyEncryption(c *cli.Context, p *listen.HTTPProxy) error {
+	if !exposesPassword(p) || c.Bool("allow-insecure") {
+		return nil
+	}
+	return command.Usagef("with this --proxy, the password would go to %s in clear text; "+
+		"use https:// if the proxy supports TLS, or add --allow-insecure (SLUICE_ALLOW_INSECURE=true) if you trust the network", p.Address)
 }

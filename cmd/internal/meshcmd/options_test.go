@@ -107,12 +107,13 @@ func TestUpdateOptions(t *testing.T) {
 }
 
 func TestProxyOption(t *testing.T) {
-	const invalid = "2: --proxy must be http://[USER:PASSWORD@]HOST:PORT, with special characters percent-encoded"
+	const invalid = "2: --proxy must be http[s]://[USER:PASSWORD@]HOST:PORT, with special characters percent-encoded"
 	for value, want := range map[string]string{
 		"proxy.example":                  "proxy.example:80",
 		"http://proxy.example:3128/":     "proxy.example:3128",
 		"http://proxy.example:port/":     invalid,
-		"https://proxy.example:3128/":    invalid,
+		"https://proxy.example":          "proxy.example:443",
+		"socks5://proxy.example:3128/":   invalid,
 		"http://:3128/":                  invalid,
 		"http://proxy.example:3128/a":    invalid,
 		"http://proxy.example:3128/#a":   invalid,
@@ -168,6 +169,35 @@ func TestEdgeRouterAcceptsNoSites(t *testing.T) {
 		}
 		if got := commandtest.ExitOf(meshJoin(c, enroll.Dir(t.TempDir()), token)); !strings.Contains(got, want) {
 			t.Errorf("join %s:\n got %s\nwant %s", line, got, want)
+		}
+	}
+}
+
+func TestProxyPasswordInClearText(t *testing.T) {
+	for options, refused := range map[string]bool{
+		"--proxy http://u:p@proxy.example":                  true,
+		"--proxy http://u:p@proxy.example --allow-insecure": false,
+		"--proxy https://u:p@proxy.example":                 false,
+		"--proxy http://u:p@localhost":                      false,
+		"--proxy http://proxy.example":                      false,
+	} {
+		for _, cmd := range []*cli.Command{meshJoinCommand(), meshRenewCommand()} {
+			_, err := clientOptions(commandtest.Parse(t, cmd, options))
+			if (err != nil) != refused || (refused && !strings.Contains(err.Error(), "proxy.example:80 in clear text")) {
+				t.Errorf("%s %s: %v", cmd.Name, options, err)
+			}
+		}
+		if refused {
+			continue
+		}
+		s, err := newSiteConfig(commandtest.Parse(t, meshJoinCommand(), options), enroll.Dir(t.TempDir()))
+		if err != nil {
+			t.Fatalf("%s: %v", options, err)
+		}
+		s.Peer = "paris"
+		text := string(s.text())
+		if strings.Contains(text, "allowInsecure") != strings.Contains(options, "insecure") || strings.Contains(text, "sslProfile: mesh-https") != strings.Contains(options, "https") {
+			t.Errorf("%s:\n%s", options, text)
 		}
 	}
 }

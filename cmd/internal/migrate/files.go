@@ -267,7 +267,7 @@ func (p *Plan) Write() (err error) {
 	if err != nil {
 		return err
 	}
-	_, problems := config.LoadAs(made, text, config.Options{Migrating: true})
+	_, problems := config.LoadAs(made, text, config.Options{Migrating: p.from})
 	for i := range problems {
 		if pos := &problems[i].Pos; pos.File == made { // which is about to be removed
 			pos.File = p.name()

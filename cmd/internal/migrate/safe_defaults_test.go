@@ -14,7 +14,7 @@ func upgrade(t *testing.T, name, text string) *Plan {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), name)
 	write(t, file, text)
-	p, err := NewUpgrade([]string{file}, "")
+	p, err := NewUpgrade([]string{file}, "", config.Sluice08)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,11 +40,11 @@ func TestFormerDefaultsAreWrittenOut(t *testing.T) {
 		"listener: {host: localhost, sslProfile: s}":                             nil,
 		"listener: {allowInsecure: yes, sslProfile: s}":                          nil,
 		"listener: {authenticatePeer: no}":                                       nil,
-		"listener: {http: yes, websockets: no}":                                  nil,
+		"listener: {http: yes, websockets: no}":                                  {login},
 		"listener: {sslProfile: s, requireSsl: yes, saslMechanisms: EXTERNAL}":   nil,
 		"listener: [{port: 1}, {port: 2, http: yes}]":                            {login, login},
 		"listener: {http: yes, websockets: no, saslUsersFile: users}":            {login},
-		"listener: {saslUsersFile: users}":                                       {login},
+		"listener: {saslUsersFile: users}":                                       {login, tls},
 		"listener: {sslProfile: s, saslMechanisms: EXTERNAL}":                    {tls, login},
 		"listener: {sslProfile: s, saslUsersFile: users, authenticatePeer: yes}": {tls},
 		"connector: {host: broker, port: 1, saslUsername: u}":                    {secrets},
@@ -80,7 +80,7 @@ func TestSeveralFilesBecomeOne(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "a.yaml", "policy: {enableVhostPolicy: yes}\nlistener: {port: 1}")
 	write(t, "b.conf", "vhost {\n    hostname: v\n}\nlistener {\n    port: 2\n}\n")
-	p, err := NewUpgrade([]string{"a.yaml", "b.conf"}, "")
+	p, err := NewUpgrade([]string{"a.yaml", "b.conf"}, "", config.Sluice08)
 	if err != nil || p.Config == nil {
 		t.Fatal(err, p.Mistakes)
 	}
@@ -89,7 +89,7 @@ func TestSeveralFilesBecomeOne(t *testing.T) {
 	if got := strings.Join(p.Open, "\n"); got != want || !p.Config.Policy.Enabled || len(p.Config.Vhosts) != 1 || p.First != nil {
 		t.Errorf("%s\n%q\n%s", got, p.First, p.Text)
 	}
-	if p, _ = NewUpgrade([]string{"b.conf"}, ""); len(p.First) != 1 || !strings.Contains(p.First[0], "no other file of the router has a policy section") {
+	if p, _ = NewUpgrade([]string{"b.conf"}, "", config.Sluice08); len(p.First) != 1 || !strings.Contains(p.First[0], "no other file of the router has a policy section") {
 		t.Errorf("the file alone: %q", p.First)
 	}
 }
@@ -115,7 +115,7 @@ func TestUpgradeReport(t *testing.T) {
 	)
 	with := func(text, value string) string { return strings.Replace(text, "%", value, 1) }
 	for text, want := range map[string]string{
-		"listener: {host: localhost, saslUsersFile: users}":                       "",
+		"listener: {host: localhost, saslUsersFile: users}":                       "names another user",
 		"listener: {allowInsecure: yes}":                                          "",
 		remote:                                                                    "cannot tap",
 		remote + with(group, "targets: '*'"):                                      "A wildcard in targets",

@@ -25,7 +25,7 @@ imagePullSecrets: []
 router: {}
 # Attributes by listener. The chart has clients, routers, edge-routers, health, operators and console. Any other name adds a
 # listener, which inherits nothing and gets a port in the Service and the NetworkPolicy.
-# Helm refuses a listener that other pods could use without a login, unless it has allowInsecure: true. It also refuses one
+# Helm refuses a listener that has no way to log in, unless it has allowInsecure: true. It also refuses one
 # that takes passwords or tokens without TLS, unless it has requireSsl: false.
 #   clients: {maxMessageSize: 10Mi}
 #   web: {port: 8080, http: true, saslUsersFile: /etc/sluice/users/users, sslProfile: clients}
@@ -141,6 +141,8 @@ resources:
 # For the Prometheus operator. It finds both objects by these labels.
 monitoring:
   podMonitor: false
+  # Port 8672 shows the names of addresses and clients to every pod that reaches it. The dashboard's panels by address need them.
+  names: true
   alerts: false
   labels: {}
 

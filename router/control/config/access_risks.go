@@ -48,7 +48,7 @@ func (b *builder) checkAccessRisks() {
 			b.refuseUnsafe(r.Problem, r.sections...)
 		}
 	}
-	if b.migrating {
+	if b.migrating.openByDefault() {
 		b.keepEdgeIDs()
 	}
 }

@@ -16,6 +16,9 @@ type ProxyProfile struct {
 	Port     string
 	Username string
 	Password auth.Secret // resolved
+
+	SSLProfile    string // for TLS to the proxy itself, or empty
+	AllowInsecure bool   // see ExposesPassword
 }
 
 // Address returns host:port for net.Dial.
@@ -36,7 +39,7 @@ func (b *builder) addProxyProfile(e *entity) {
 	case p.Username == "" && e.text("password") != "":
 		b.mistake(e.posOf("password"), "password needs a user name; set username in the proxyProfile")
 	}
-	b.config.ProxyProfiles = append(b.config.ProxyProfiles, p)
+	b.config.ProxyProfiles, b.proxies = append(b.config.ProxyProfiles, p), append(b.proxies, e)
 }
 
 // checkWebSocket checks the WebSocket attributes of a connector.

@@ -23,8 +23,9 @@ type builder struct {
 	running   bool   // see Options.Running
 	part      bool   // see Options.Part
 	probe     bool   // see Options.Probe
-	migrating bool   // see Options.Migrating
 	overrides Overrides
+
+	migrating Predecessor // see Options.Migrating
 
 	scope     scope
 	mesh      *Mesh    // the mesh configuration among the sections, or nil
@@ -40,6 +41,7 @@ type builder struct {
 	addresses []*entity   // of config.Addresses
 	vhosts    []*entity   // of config.Vhosts
 	groupsOf  []*entity   // groups of vhosts
+	proxies   []*entity   // of config.ProxyProfiles
 
 	fromPolicyDir []section
 

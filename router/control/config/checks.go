@@ -13,6 +13,7 @@ import (
 func (b *builder) checkTogether() {
 	b.checkPolicy()
 	b.checkProfiles()
+	b.checkProxyEncryption()
 	b.checkSites()
 	b.checkReferences()
 	b.checkRoles()

@@ -13,23 +13,31 @@ func TestSecretsInClearText(t *testing.T) {
 oauthProvider: {name: p, issuer: 'https://idp', audiences: a}
 proxyProfile: {name: proxy, host: localhost, port: 1}
 `
+		office  = "proxyProfile: {name: office, port: 1, username: u, "
+		site    = "router: {id: rome, mode: interior}\nsslProfile: {name: m, meshDir: /site}\n"
 		service = "authServicePlugin: {name: a, host: localhost}\n"
 	)
 	for text, want := range map[string]string{
-		"listener: {saslUsersFile: u}":                                      refused,
-		"listener: {saslUsersFile: u, saslMechanisms: SCRAM-SHA-256 PLAIN}": refused,
-		"listener: {saslUsersFile: u, http: yes}":                           refused,
-		"listener: {saslUsersFile: u, http: yes, websockets: no}":           refused,
-		"listener: {saslUsersFile: u, behindProxy: yes}":                    refused,
-		"listener: {saslUsersFile: u, authenticatePeer: yes}":               warned,
-		"listener: {saslUsersFile: u, saslMechanisms: SCRAM-SHA-256}":       accepted,
-		"listener: {saslUsersFile: u, sslProfile: s}":                       accepted,
-		"listener: {saslUsersFile: u, requireSsl: no}":                      accepted,
-		"listener: {saslUsersFile: u, allowInsecure: yes}":                  accepted,
-		"listener: {saslUsersFile: u, host: localhost}":                     accepted,
+		"listener: {saslUsersFile: u}":                                                   refused,
+		"listener: {saslUsersFile: u, saslMechanisms: SCRAM-SHA-256 PLAIN}":              refused,
+		"listener: {saslUsersFile: u, http: yes}":                                        refused,
+		"listener: {saslUsersFile: u, http: yes, websockets: no}":                        refused,
+		"listener: {saslUsersFile: u, behindProxy: yes}":                                 refused,
+		"listener: {saslUsersFile: u, authenticatePeer: yes}":                            refused,
+		"listener: {saslUsersFile: u, authenticatePeer: no}":                             refused,
+		"listener: {saslUsersFile: u, authenticatePeer: yes, http: yes, websockets: no}": refused,
+		"listener: {saslUsersFile: u, authenticatePeer: no, http: yes, websockets: no}":  accepted, // it asks for no password
+		"listener: {saslUsersFile: u, saslMechanisms: SCRAM-SHA-256}":                    accepted,
+		"listener: {saslUsersFile: u, sslProfile: s}":                                    accepted,
+		"listener: {saslUsersFile: u, requireSsl: no}":                                   accepted,
+		"listener: {saslUsersFile: u, allowInsecure: yes}":                               accepted,
+		"listener: {saslUsersFile: u, host: localhost}":                                  accepted,
 
-		service + "listener: {saslPlugin: a}":                 refused,
-		service + "listener: {saslPlugin: a, requireSsl: no}": accepted,
+		service + "listener: {saslPlugin: a}":                                refused,
+		service + "listener: {saslPlugin: a, requireSsl: no}":                accepted,
+		service + "listener: {saslPlugin: a, saslMechanisms: LOGIN}":         refused,
+		service + "listener: {saslPlugin: a, saslMechanisms: XOAUTH2}":       refused,
+		service + "listener: {saslPlugin: a, saslMechanisms: SCRAM-SHA-256}": accepted,
 
 		"listener: {oauthProvider: p}":                            refused,
 		"listener: {oauthProvider: p, authenticatePeer: yes}":     refused,
@@ -48,11 +56,27 @@ proxyProfile: {name: proxy, host: localhost, port: 1}
 		"connector: {port: 1, host: localhost, saslUsername: u}":                        accepted,
 		"connector: {port: 1, host: h}":                                                 accepted,
 
+		office + "host: h, password: 'env:P'}":                     refused,
+		office + "host: h, password: 'env:P', sslProfile: s}":      accepted,
+		office + "host: h, password: 'env:P', allowInsecure: yes}": accepted,
+		office + "host: localhost, password: 'env:P'}":             accepted,
+		office + "host: h}": accepted,
+		site + office + "host: h, password: 'file:/site/proxy-password'}":                    warned,
+		site + office + "host: h, password: 'file:/site/proxy-password', allowInsecure: no}": refused,
+		site + office + "host: h, password: 'file:/etc/proxy-password'}":                     refused,
+
 		"authServicePlugin: {name: a, host: h}":                     refused,
 		"authServicePlugin: {name: a, host: h, sslProfile: s}":      accepted,
 		"authServicePlugin: {name: a, host: h, allowInsecure: yes}": accepted,
 	} {
-		c, problems := LoadText("a.yaml", common+text, Options{Elsewhere: true})
+		sections := common + text
+		if strings.Contains(text, office) {
+			sections = "listener: {host: localhost}\n" + text
+			if !strings.Contains(text, site) {
+				sections += "\nsslProfile: {name: s}"
+			}
+		}
+		c, problems := LoadText("a.yaml", sections, Options{Elsewhere: true})
 		got := accepted
 		switch {
 		case c == nil && strings.Contains(problems.Error(), "in clear text; set sslProfile"):

@@ -25,12 +25,25 @@ type Options struct {
 	// Probe finds out what else would keep a router from starting on this machine now: unknown hosts, addresses that the machine does
 	// not have, and no syslog. The router itself finds that out when it starts. Ports that are taken are no mistake: the router may run.
 	Probe bool
-	// Migrating is for a file of Qpid Dispatch or of sluice 0.8. Each place at which a safe default would change the file's
-	// behaviour is an error, whose Repair keeps that behaviour.
-	Migrating bool
+	// Migrating names the program that a file was written for, if that is not this one. Each place at which a safe default would
+	// change the file's behaviour is then an error, whose Repair keeps that behaviour.
+	Migrating Predecessor
 
 	meshFollows bool // the caller adds a mesh configuration, in place of the stored one
 }
+
+// A Predecessor is a program with other defaults than this one. The zero value stands for none.
+type Predecessor int
+
+// The predecessors whose files can be migrated.
+const (
+	Dispatch Predecessor = iota + 1
+	Sluice08             // or an earlier release
+	Sluice09
+)
+
+// openByDefault reports whether the listeners of p required neither a login nor TLS unless their sections said so.
+func (p Predecessor) openByDefault() bool { return p == Dispatch || p == Sluice08 }
 
 // maxFileSize is the longest configuration file, in bytes. Real ones have a few
 // KiB; this is so that a device or a wrong file fails at once.

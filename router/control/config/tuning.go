@@ -38,14 +38,17 @@ var (
 )
 
 // isFixed reports whether an entity has a self-tuning limit of this name that must not grow, names the distribution
-// balanced, has wholeBytes: 0 or connectionPerClient: no, or names the default frame size for clients. Such an attribute differs from
-// its default although its field has the same value.
+// balanced, has wholeBytes: 0 or connectionPerClient: no, names the default frame size for clients, or is a port for monitoring
+// with authenticatePeer: no. Such an attribute differs from its default although its field has the same value.
 func isFixed(entity any, attribute string) bool {
 	if a, ok := entity.(*Address); ok {
 		return (attribute == "distribution" && a.Distribution == Balanced && !a.DistributionOmitted) || (attribute == "wholeBytes" && a.StreamAll)
 	}
 	if l, ok := entity.(*Listener); ok && attribute == "maxFrameSize" {
 		return l.Role == RoleNormal && l.MaxFrameSize == DefaultFrameSize && !l.MaxFrameSizeOmitted
+	}
+	if l, ok := entity.(*Listener); ok && attribute == "authenticatePeer" {
+		return !l.TakesAMQP() && l.DeclaredOpen
 	}
 	if c, ok := entity.(*Connector); ok && attribute == "connectionPerClient" {
 		return c.SharedTokens

@@ -189,7 +189,7 @@ func jsonText(text string) string {
 func LoadAs(path, text string, opts Options) (*Config, Problems) {
 	r := new(reporter)
 	sections := expand(parseText(path, text, r), r)
-	if opts.Migrating && onlyForMesh(sections) {
+	if opts.Migrating != 0 && onlyForMesh(sections) {
 		return loadMeshAlone(path, sections, r)
 	}
 	return assemble(sections, opts, r)

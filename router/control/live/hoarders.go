@@ -146,6 +146,14 @@ func (st *State) Shortage() string {
 	return ""
 }
 
+// PublicShortage is like Shortage, but names no client and no address, because probes need no login.
+func (st *State) PublicShortage() string {
+	if st.Shortage() == "" {
+		return ""
+	}
+	return `the router is short of memory, so it is throttling connections; see "sluice stat problems"`
+}
+
 // LookForShortage brings Shortage up to date.
 func (st *State) LookForShortage() {
 	st.rationing.note(len(st.Rationed()) > 0, time.Now())

@@ -238,7 +238,8 @@ func (d *Desk) dependencies(a attributes) (sections []config.Section, err error)
 	}
 	self := d.router.Self()
 	router := map[string]any{"id": self.ID, "mode": self.Mode}
-	if self.SASLConfigDir != "" || self.SASLConfigName != schema.ByName("router").Attribute("saslConfigName").Default { // which listeners find their users by
+	hasName := self.SASLConfigName != "" && self.SASLConfigName != schema.ByName("router").Attribute("saslConfigName").Default
+	if self.SASLConfigDir != "" || hasName { // which listeners find their users by
 		router["saslConfigDir"], router["saslConfigName"] = self.SASLConfigDir, self.SASLConfigName
 	}
 	add("router", router)
@@ -247,7 +248,7 @@ func (d *Desk) dependencies(a attributes) (sections []config.Section, err error)
 		if !ok {
 			return nil, badRequest("there is no proxyProfile named '%s'", brief(name))
 		}
-		p.Password = "" // already resolved
+		p.Password, p.SSLProfile = "", "" // already resolved and checked
 		add("proxyProfile", config.Values("proxyProfile", &p))
 	}
 	for _, ref := range slices.Compact([]any{a["sslProfile"], a["tunnelSslProfile"]}) {

@@ -423,7 +423,7 @@ func TestAuthService(t *testing.T) {
 		{"operation=CREATE, type=authServicePlugin, name=s", m("host", "localhost", "port", "5671", "saslInitHostname", "r"), 201,
 			`{host:"localhost",port:"5671",realm:"r",name:"s",identity:"authServicePlugin/s",type:"...authServicePlugin",verifyHostname:true,useGroups:false,allowInsecure:false}`},
 		{"operation=CREATE, type=authServicePlugin, name=s", m("host", "localhost"), 400, ""},
-		{"operation=CREATE, type=listener, name=l", m("port", "1234", "saslPlugin", "s", "authenticatePeer", true), 201, ""},
+		{"operation=CREATE, type=listener, name=l", m("port", "1234", "saslPlugin", "s", "authenticatePeer", true, "requireSsl", false), 201, ""},
 		{"operation=DELETE, type=authServicePlugin, name=s", nil, 204, ""},
 	} {
 		status, text, answer := ask(t, d, properties(e.ap), e.body)

@@ -16,7 +16,7 @@ func (d *Desk) listenerKind() *kind {
 		config: func(l *config.Listener) *config.Listener { return l },
 		status: func(l *config.Listener) map[string]any {
 			return map[string]any{
-				"fixedLimits": orNil(l.Fixed.String()), "maxFrameSizeOmitted": l.ChoosesFrameSize(),
+				"fixedLimits": orNil(l.Fixed.String()), "maxFrameSizeOmitted": l.ChoosesFrameSize(), "authenticatePeerOmitted": l.HidesNames(),
 				"maxFrameSize": config.AMQPValue(int64(l.FrameSize(d.router.Memory().Promises()))),
 			}
 		},

@@ -40,7 +40,10 @@ func New() *Store {
 		Section: "oauthProvider", InPlace: true,
 		Refs: func(p *config.OAuthProvider) []Ref { return []Ref{{"sslProfile", p.SSLProfile}} },
 	})
-	s.Proxies = Add(s, Type[config.ProxyProfile]{Section: "proxyProfile"})
+	s.Proxies = Add(s, Type[config.ProxyProfile]{
+		Section: "proxyProfile",
+		Refs:    func(p *config.ProxyProfile) []Ref { return []Ref{{"sslProfile", p.SSLProfile}} },
+	})
 	s.Addresses = Add(s, Type[config.Address]{
 		Section: "address", InPlace: true,
 		Key:    func(a *config.Address) string { return a.Match.String() },

@@ -3,7 +3,7 @@
 //
 //	/healthz  the process is alive: 200 OK
 //	/readyz   it serves: 200, else 503 with the reason
-//	/metrics  Prometheus text
+//	/metrics  Prometheus text, with or without the names of addresses and clients
 //	/console/ the web console (package console)
 //	/         files, if there is a directory of them; else browsers are sent to the console, and others told what there is
 //

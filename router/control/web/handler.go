@@ -22,7 +22,7 @@ type Options struct {
 	// Joining, if not nil, says why the router has not joined its mesh, or "". /readyz?seed=ID waits for
 	// that without a timeout, except at the router ID, which may start alone. It is given the parameter self.
 	Joining func(self string) string
-	// Shortage, if not nil, says what the router is short of although it serves; "" for nothing.
+	// Shortage, if not nil, says what the router is short of although it serves; "" for nothing. Everybody can read it.
 	Shortage func() string
 	// Alerts returns what the guide says about an alert, or about all with an empty name. It returns "" if there is no such alert.
 	// It may be nil.
@@ -45,7 +45,9 @@ type Options struct {
 	Auth *Auth
 	// MayMeasure returns why somebody whom Auth has let through may not see the metrics. It may be nil, for no reason.
 	MayMeasure func(*http.Request) error
-	// MayReadFiles is the same for the files in Root.
+	// HidesNames reports whether the metrics for a request must not name addresses and clients. It may be nil, for never.
+	HidesNames func(*http.Request) bool
+	// MayReadFiles is like MayMeasure, for the files in Root.
 	MayReadFiles func(*http.Request) error
 }
 
@@ -77,7 +79,7 @@ func Handler(o Options) http.Handler {
 		})
 	}
 	if o.Metrics != nil {
-		metrics := guard(authorized(o.MayMeasure, o.Metrics.handler()))
+		metrics := guard(authorized(o.MayMeasure, o.metrics()))
 		mux.Handle("/metrics", metrics)
 		mux.Handle("/metrics/", metrics)
 	}
@@ -134,6 +136,18 @@ func Handler(o Options) http.Handler {
 		default:
 			o.AMQP(w, r)
 		}
+	})
+}
+
+// metrics serves each request the metrics that it may see.
+func (o *Options) metrics() http.Handler {
+	all, nameless := o.Metrics.handler(), o.Metrics.namelessHandler()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if o.HidesNames != nil && o.HidesNames(r) {
+			nameless.ServeHTTP(w, r)
+			return
+		}
+		all.ServeHTTP(w, r)
 	})
 }
 

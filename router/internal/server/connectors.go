@@ -179,7 +179,14 @@ func expectRestarts() func(error) bool {
 	}
 }
 
-func newProxy(_ *store.Tx, step store.Step[config.ProxyProfile]) (any, error) {
-	p := &step.New.Value
-	return &listen.HTTPProxy{Address: p.Address(), Username: p.Username, Password: p.Password.Reveal()}, nil
+func newProxy(tx *store.Tx, step store.Step[config.ProxyProfile]) (any, error) {
+	cfg := &step.New.Value
+	proxy := &listen.HTTPProxy{Address: cfg.Address(), Username: cfg.Username, Password: cfg.Password.Reveal()}
+	if p := profile(tx, cfg.SSLProfile); p != nil {
+		if p.Enrolled() {
+			return nil, errors.New("a proxyProfile needs an sslProfile that verifies host names, which one with meshDir does not")
+		}
+		proxy.TLS = func() *tls.Config { return p.Client(cfg.Host, true) }
+	}
+	return proxy, nil
 }

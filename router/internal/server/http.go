@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -30,7 +31,7 @@ func (l *listener) serveHTTP(ctx context.Context) {
 	o.Root = l.cfg.HTTPRootDir
 	o.RequireTLS = l.cfg.RequireSSL || l.cfg.RequireEncrypted
 	o.Auth = l.auth()
-	o.MayMeasure = l.mayMeasure
+	o.MayMeasure, o.HidesNames = l.mayMeasure, l.hidesNames
 	if !l.cfg.AuthenticatePeer {
 		o.MayReadFiles = func(r *http.Request) error { return websocket.CheckHost(r, l.cfg.WebSocketOrigins) }
 	}
@@ -107,23 +108,45 @@ func (l *listener) auth() *web.Auth {
 
 // mayMeasure returns an error if a request may not see the metrics. Metrics name all clients and addresses, so a request needs
 // the right to send to management. Without a login, two kinds of request are exempt: local ones, and those at a listener
-// without WebSockets, which exists only for monitoring.
+// without WebSockets, which exists only for monitoring and has hidesNames instead.
 func (l *listener) mayMeasure(r *http.Request) error {
-	rules := l.server.Policy.Rules()
-	from, local := locate(web.Conn(r), proxied(r) || l.cfg.BehindProxy)
-	user, alias := access.Anonymous, ""
-	if l.cfg.AuthenticatePeer {
-		user, _, _ = r.BasicAuth() // web.Auth has verified it, unless there is a certificate
-	} else {
-		if l.cfg.PolicyVhost != "" && rules.IsTenant(l.cfg.PolicyVhost) {
+	if !l.cfg.AuthenticatePeer {
+		if l.cfg.PolicyVhost != "" && l.server.Policy.Rules().IsTenant(l.cfg.PolicyVhost) {
 			return errTenantMetrics
 		}
+		_, local := l.locate(r)
 		if err := websocket.CheckHost(r, l.cfg.WebSocketOrigins); err != nil || local || !l.cfg.WebSockets {
 			return err
 		}
 	}
-	if l.profile != nil && r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
+	return l.checkManagement(r)
+}
+
+// hidesNames reports whether a request at a port for monitoring gets the metrics without the names of addresses and clients.
+func (l *listener) hidesNames(r *http.Request) bool {
+	if _, local := l.locate(r); local || !l.cfg.HidesNames() {
+		return false
+	}
+	return !l.hasCertificate(r) || l.checkManagement(r) != nil
+}
+
+func (l *listener) locate(r *http.Request) (from netip.Addr, local bool) {
+	return locate(web.Conn(r), proxied(r) || l.cfg.BehindProxy)
+}
+
+func (l *listener) hasCertificate(r *http.Request) bool {
+	return l.profile != nil && r.TLS != nil && len(r.TLS.VerifiedChains) > 0
+}
+
+// checkManagement returns an error unless the user of a request for metrics may send to management.
+func (l *listener) checkManagement(r *http.Request) error {
+	rules := l.server.Policy.Rules()
+	from, _ := l.locate(r)
+	user, alias := access.Anonymous, ""
+	if l.hasCertificate(r) {
 		user, alias = l.profile.Identity(*r.TLS), l.profile.LegacyIdentity(*r.TLS)
+	} else if l.cfg.AuthenticatePeer {
+		user, _, _ = r.BasicAuth() // web.Auth has verified it
 	}
 	host := r.Host
 	if name, _, err := net.SplitHostPort(host); err == nil {

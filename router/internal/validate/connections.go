@@ -14,10 +14,14 @@ func (c checker) checkListener(tx *store.Tx, l *config.Listener) error {
 		return err
 	}
 	if l.OpenByOmission() {
-		return fmt.Errorf("anyone who can reach %s could connect without a login; set AuthenticatePeer, or AllowInsecure if this is intended", l.Address())
+		waiver := "AllowInsecure"
+		if l.AllowInsecure { // beside a way to log in, it waives only TLS
+			waiver = "DeclaredOpen"
+		}
+		return fmt.Errorf("anyone who can reach %s could connect without a login; set AuthenticatePeer, or %s if this is intended", l.Address(), waiver)
 	}
-	if handBuilt(l.Pos) && l.ExposesTokens() { // a file can allow that with requireSsl: no
-		return fmt.Errorf("clients would send their tokens to %s in clear text; set SSLProfile, or AllowInsecure if you trust the network", l.Address())
+	if secrets := l.ExposedSecrets(); secrets != "" {
+		return fmt.Errorf("clients would send their %s to %s in clear text; set SSLProfile, or AllowInsecure if you trust the network", secrets, l.Address())
 	}
 	if err := c.checkAccess(tx, func(after *config.Config) { after.Listeners = values(c.store.Listeners.Result(tx)) }); err != nil {
 		return err
@@ -52,7 +56,12 @@ func (c checker) checkConnector(_ *store.Tx, cn *config.Connector) error {
 	return errors.Join(checkSet("Port", cn.Port), checkConnectorSecurity(cn))
 }
 
-func checkProxy(_ *store.Tx, p *config.ProxyProfile) error { return checkSet("Port", p.Port) }
+func checkProxy(_ *store.Tx, p *config.ProxyProfile) error {
+	if p.ExposesPassword() {
+		return fmt.Errorf("the password would go to the proxy %s in clear text; set SSLProfile, or AllowInsecure if you trust the network", p.Address())
+	}
+	return checkSet("Port", p.Port)
+}
 
 // checkEndpoint checks the fields that listeners and connectors have in common.
 func (c checker) checkEndpoint(role config.Role, limits *config.Limits, cost int) error {

@@ -128,10 +128,9 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 	if o.Issuer != nil {
 		p := m.provider(o.Issuer)
 		c.Providers, o.Listener.OAuthProvider = []config.OAuthProvider{p}, p.Name
-		o.Listener.AllowInsecure = true // the network is in memory
 	}
 	for _, role := range []config.Role{config.RoleNormal, config.RoleRouteContainer, config.RoleInterRouter, config.RoleEdge} {
-		l := config.Listener{Limits: o.Limits, Host: id, Port: string(role), Role: role, Cost: 1, DeclaredOpen: true}
+		l := config.Listener{Limits: o.Limits, Host: id, Port: string(role), Role: role, Cost: 1, DeclaredOpen: true, AllowInsecure: true} // the network is in memory
 		if role == config.RoleNormal {
 			l = over(o.Listener, l)
 		} else if mode != config.Interior && role != config.RoleRouteContainer {

@@ -374,6 +374,8 @@ proxyProfile:
   password: []
   name: []
   identity: []
+  sslProfile: []
+  allowInsecure: []
 oauthProvider:
   issuer: []
   audiences: []

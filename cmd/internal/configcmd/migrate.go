@@ -99,8 +99,9 @@ func migrateAction(c *cli.Context) error {
 	items(w, "Should work as before, but have a look at it", plan.Look)
 	items(w, "Works as before, but leaves a door open. Secure it, and then remove the added line", plan.Open)
 	items(w, "Clients will notice", plan.Notice)
+	items(w, "The new file does not keep these access rules. Check who needs them first", plan.Rights)
 	items(w, "Do this first", plan.First)
-	switch n := len(plan.First); {
+	switch n := len(plan.Rights) + len(plan.First); {
 	case len(plan.Blockers) > 0:
 		fmt.Fprintln(w, "\nDo not replace this router yet. Start with its probes and metrics, at the top of this report.")
 	case n > 0:

@@ -104,7 +104,7 @@ func TestDifferences(t *testing.T) {
 		for setting, want := range map[string]bool{c.meets: true, c.avoids: false} {
 			text := strings.Replace(c.text, "%", setting, 1)
 			p := planOf(t, "old.yaml", text)
-			if got := strings.Contains(strings.Join(p.Notice, "\n"), c.want); got != want || p.Config == nil {
+			if got := strings.Contains(strings.Join(append(p.Notice, p.Rights...), "\n"), c.want); got != want || p.Config == nil {
 				t.Errorf("%s\nreports %q: %v, want %v; %v", text, c.want, got, want, p.Mistakes)
 			}
 		}

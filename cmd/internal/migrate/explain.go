@@ -24,7 +24,8 @@ func (p *Plan) explain() {
 			p.Notice = append(p.Notice, fmt.Sprintf("Port %s serves sluice's own web console, at /console/.", l.Port))
 		}
 	}
-	p.Notice = append(p.Notice, p.report(slices.Concat(differences, defaultChanges, accessChanges, loginChanges))...)
+	p.Notice = append(p.Notice, p.report(slices.Concat(differences, defaultChanges))...)
+	p.Rights = p.report(slices.Concat(accessChanges, loginChanges))
 	p.Blockers = p.report(slices.Concat(blockers, metricsChanges))
 	for i := range c.AuthServices {
 		if s := &c.AuthServices[i]; s.SSLProfile != "" && s.VerifyHostname {

@@ -82,7 +82,7 @@ func TestReportForAFileOf09(t *testing.T) {
 		broker + "vhost: {hostname: v, groups: {$connector: {targets: $management}}}":   "",
 		tokens + policy + "vhost: {hostname: v, groups: {readers: {remoteHosts: '*'}}}": "top-level path",
 	} {
-		if got := strings.Join(upgradeFrom09(t, "old.yaml", text).Notice, "\n"); !strings.Contains(got, want) || (got == "") != (want == "") {
+		if got := strings.Join(upgradeFrom09(t, "old.yaml", text).Rights, "\n"); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s\ngot %q, want %q", text, got, want)
 		}
 	}

@@ -48,6 +48,10 @@ var groupChanges = []difference{
 // catchAll completes the advice to add a section for all addresses.
 const catchAll = ". If the file sets defaultDistribution, give that section the same distribution."
 
+// newSectionsAt08 accompanies the advice to add address sections, because the new file may be installed before the upgrade.
+const newSectionsAt08 = "Add new address sections only when this router is upgraded, and in a mesh configuration only when all sites are. " +
+	"In sluice 0.8, a section without a distribution turns JMS topics into queues, whose subscribers each miss messages."
+
 // defaultChanges are the safer defaults that differ from sluice 0.8, and from Qpid Dispatch where it has the feature. The report gives the line that
 // undoes each, but the new file does not get it.
 var defaultChanges = []difference{

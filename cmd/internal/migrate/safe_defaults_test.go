@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -131,7 +132,7 @@ func TestUpgradeReport(t *testing.T) {
 			"policy: {enableVhostPolicy: yes}\nvhost: [" + with(tenant, "a") + ", " + with(tenant, "b") + "]": `error: a login that names the group "staff"`,
 	} {
 		p := upgrade(t, "old.yaml", strings.ReplaceAll(text, "listener: {", "listener: {idleTimeoutSeconds: 16, ")+"\naddress: {pattern: '#', wholeBytes: 0, withoutReceiver: pause, keepSubscriptionSeconds: 0}")
-		if got := strings.Join(append(p.Notice, p.Blockers...), "\n") + p.Mistakes.Error(); !strings.Contains(got, want) || (got == "") != (want == "") {
+		if got := strings.Join(slices.Concat(p.Notice, p.Rights, p.Blockers), "\n") + p.Mistakes.Error(); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s\ngot %q, want %q", text, got, want)
 		}
 	}

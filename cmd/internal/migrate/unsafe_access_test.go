@@ -71,7 +71,7 @@ func TestUpgradeReportsNarrowerRights(t *testing.T) {
 	} {
 		for text, want := range files {
 			p := upgrade(t, "old.yaml", text)
-			if got := strings.Contains(strings.Join(p.Notice, "\n"), words); got != want || p.Config == nil {
+			if got := strings.Contains(strings.Join(p.Rights, "\n"), words); got != want || p.Config == nil {
 				t.Errorf("%s\nreports %q: %v; %v", text, words, got, p.Mistakes)
 			}
 		}

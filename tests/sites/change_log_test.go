@@ -27,7 +27,7 @@ func loggingMesh(m *mesh) {
 		m.stop(name)
 	}
 	for _, name := range sites {
-		listener := fmt.Sprintf("listener: [{host: %s, port: 4, authenticatePeer: true, saslMechanisms: PLAIN, saslUsersFile: %s/users}]\n---\n", name, m.root)
+		listener := fmt.Sprintf("listener: [{host: %s, port: 4, requireSsl: false, saslMechanisms: PLAIN, saslUsersFile: %s/users}]\n---\n", name, m.root)
 		m.logs[name] = logging.New(logging.Options{Stderr: io.Discard, Stdout: io.Discard})
 		m.start(name, "router: {", listener+"router: {")
 	}

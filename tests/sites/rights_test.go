@@ -73,7 +73,7 @@ func (m *mesh) clientListeners() []string {
 	m.ok(os.WriteFile(m.root+"/fewer", []byte("ann:{plain}secret\n"), 0o600))
 	return []string{"listener: [", `listener: [{host: paris, allowInsecure: true, port: 2},
   {host: paris, port: 3, sslProfile: m, requireSsl: true, authenticatePeer: true, saslMechanisms: EXTERNAL},
-  {host: paris, port: 4, authenticatePeer: true, saslMechanisms: PLAIN, saslUsersFile: ` + m.root + "/users},\n  "}
+  {host: paris, port: 4, requireSsl: false, saslMechanisms: PLAIN, saslUsersFile: ` + m.root + "/users},\n  "}
 }
 
 // policyFor is an edit that admits users to everything.

@@ -134,6 +134,26 @@ func TestDominantSender(t *testing.T) {
 	}
 }
 
+// A distant sender has unused credit for much of the time, because each grant takes a round trip to be used.
+func TestDominantSender_CreditInFlight(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		n := newCongestion(t, 0)
+		in := n.session(n.last).MustReceiver("q", rawclient.ReceiverOptions{})
+		wait(3)
+		out := n.session(n.last).MustSender("q", rawclient.SenderOptions{})
+		time.Sleep(123 * time.Millisecond) // so that no scan coincides with a stall
+		for range 60 {
+			for i := range out.Credit() {
+				n.check(out.Send(txnMessage("q", i, 8), false))
+			}
+			time.Sleep(300 * time.Millisecond)
+			in.AddCredit(100)
+			time.Sleep(700 * time.Millisecond)
+		}
+		n.want("a flood", "B", `"q"`)
+	})(t)
+}
+
 func TestDominantSender_NobodyToBlame(t *testing.T) {
 	for name, start := range map[string]func(*congestion){
 		"equal senders": func(n *congestion) {

@@ -24,17 +24,21 @@ const (
 	minCongestion = 100 * time.Millisecond
 	// largeBacklog is the number of messages in flight from which a sender may congest an address although it has credit left.
 	largeBacklog = 250
-	// maxLull is how long a sender counts as dominant while no scan finds it so. It allows for one scan just after a grant.
+	// minStall is how long a sender must have waited for credit between two scans to count as held although it has credit now.
+	// A scan can come again and again before the sender has used its latest grant.
+	minStall = watchInterval / 10
+	// maxLull is how long a sender counts as dominant while no scan finds it so. It allows for one scan just after its backlog has left.
 	maxLull = 2*watchInterval + time.Second
 )
 
 // A senderLoad is what a scan has found of a client's incoming link. It is zero for other links.
 type senderLoad struct {
-	inFlight  int64  // messages that are undelivered or unsettled
-	finished  uint64 // all other messages of the link
-	progress  uint64 // by how much finished has grown since the previous scan
-	held      bool   // backpressure leaves it without credit
-	perSecond int    // the rate limit of its user; 0 for none
+	inFlight  int64         // messages that are undelivered or unsettled
+	finished  uint64        // all other messages of the link
+	progress  uint64        // by how much finished has grown since the previous scan
+	stalled   time.Duration // links.Status.Stalled
+	held      bool          // backpressure leaves it without credit, or has done so for minStall since the previous scan
+	perSecond int           // the rate limit of its user; 0 for none
 	sampled   bool
 }
 
@@ -46,12 +50,13 @@ func (k *knownLink) noteLoad(l *links.Status) {
 	last := k.load
 	class := waitClasses[l.WaitReason]
 	k.load = senderLoad{
-		inFlight: l.Unsettled, sampled: true,
+		inFlight: l.Unsettled, stalled: l.Stalled, sampled: true,
 		finished: max(l.Counters.Deliveries-min(uint64(max(l.Unsettled, 0)), l.Counters.Deliveries), last.finished),
 		held:     l.Paused || (l.Credit == 0 && (class.backlog || class.waitsFor == forAddress)),
 	}
 	if last.sampled {
 		k.load.progress = k.load.finished - last.finished
+		k.load.held = k.load.held || l.Stalled-last.stalled >= minStall
 	}
 	if r := k.conn.Handler.Rights; r != nil {
 		k.load.perSecond = r.MessagesPerSecond

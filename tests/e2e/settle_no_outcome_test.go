@@ -1,10 +1,14 @@
 package e2e
 
 import (
+	"bytes"
+	"fmt"
 	"testing"
+	"time"
 
 	"sluice/amqp"
 	. "sluice/amqp/amqptest"
+	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
@@ -60,5 +64,74 @@ func TestNoOutcome_KeepsAnEarlierOutcome(t *testing.T) {
 		in.Write(Settle(0, messaging.DeliveryState{}))
 		n.Soon()
 		wantFrames(out.Peer, "disposition state=accepted", 0)
+	})
+}
+
+// Proton settles its prefetched messages without an outcome when a link is freed, and then ends the link, session or connection.
+func TestNoOutcome_FromAWorkerThatLeaves(t *testing.T) {
+	endings := map[string]Frame{
+		"close link":  {Body: &frames.Detach{Closed: true}},
+		"detach link": {Body: &frames.Detach{}},
+		"end session": {Body: &frames.End{}},
+		"close":       {Body: &frames.Close{}},
+	}
+	sections := map[string]config.Address{"plain": {}, "work queue": {WorkQueue: true}, "queued": {WorkQueue: true, AcceptWhen: "queued"}}
+	for kind, section := range sections {
+		for name, ending := range endings {
+			for _, pause := range []time.Duration{0, 200 * time.Millisecond} {
+				t.Run(fmt.Sprint(kind, "/", name, "/", pause), func(t *testing.T) {
+					ways(t, bubble.Options{Addresses: []config.Address{section}}, func(n *network, from, to *bubble.Router) {
+						first := to.Receiver("first", "q", 10)
+						out := publishOn(from.Connect("out"), "q")
+						out.send(false, addressedTo("q", "q", "q")...)
+						n.Soon()
+						wantFrames(first, "transfer", 3)
+						first.Write(Disposition(amqp.RoleReceiver, 0, 2, true, messaging.DeliveryState{}))
+						time.Sleep(pause)
+						first.Write(ending)
+						wait(1)
+						second := to.Receiver("second", "q", 10)
+						wait(2)
+						wantFrames(second, "transfer", 3)
+					})
+				})
+			}
+		}
+	}
+}
+
+// A worker that has stayed after such a settlement is not slowed down, but is still not believed if it leaves in the same read.
+func TestNoOutcome_LaterSettlementsWaitOnlyForTheirRead(t *testing.T) {
+	ways(t, bubble.Options{Addresses: []config.Address{{WorkQueue: true}}}, func(n *network, from, to *bubble.Router) {
+		first := to.Receiver("first", "q", 10)
+		out := publishOn(from.Connect("out"), "q")
+		out.send(false, addressedTo("q", "q", "q")...)
+		n.Soon()
+		first.Write(Settle(0, messaging.DeliveryState{}))
+		time.Sleep(200 * time.Millisecond)
+		wantFrames(out.Peer, "disposition", 0)
+		time.Sleep(100 * time.Millisecond)
+		out.Until("", "disposition first=0 settled state=accepted")
+		first.Write(Settle(1, messaging.DeliveryState{}))
+		time.Sleep(50 * time.Millisecond)
+		out.Until("", "disposition first=1 settled state=accepted")
+		first.Write(Settle(2, messaging.DeliveryState{}), &frames.Detach{Closed: true})
+		second := to.Receiver("second", "q", 10)
+		wait(2)
+		wantFrames(second, "transfer", 1)
+	})
+}
+
+// The router may count a message that is left unsettled as failed, so it must not confirm the default outcome released.
+func TestNoOutcome_ReleasedIsNotConfirmedAsTheDefault(t *testing.T) {
+	ways(t, bubble.Options{}, func(_ *network, _, to *bubble.Router) {
+		for descriptor, confirmed := range map[byte]bool{0x26: false, 0x25: true} { // released, rejected
+			in, a := to.Connect(fmt.Sprint("in", descriptor)), Receiving("in", 0, "q")
+			a.Source.DefaultOutcome = []byte{0x00, 0x53, descriptor, 0x45}
+			in.Write(a)
+			if got := bytes.Contains(in.Until("", "attach").Raw, a.Source.DefaultOutcome); got != confirmed {
+				t.Errorf("the outcome %#x is confirmed: %t", descriptor, got)
+			}
+		}
 	})
 }

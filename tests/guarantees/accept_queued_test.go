@@ -32,6 +32,7 @@ func TestAcceptQueued(t *testing.T) {
 		"Rejected":    {acceptedJobEndsVisibly(badInput, "was rejected"), q},
 		"Failed":      {acceptedJobEndsVisibly(deliveryFailed, "used up its attempts"), config.Address{AcceptWhen: "queued", Retry: briefRetry}},
 		"DeadLetter":  {jobsBecomeDeadLetters(deliveryFailed, 100, "q failed 5"), withLetters},
+		"FailingJobs": {failingJobsLeaveTheirLinkFree, q},
 		"Stopping":    {stoppingRouterAcceptsNoJob, q},
 	})
 }
@@ -43,6 +44,21 @@ func (f *fixture) wantAccepted(b batch, want int) {
 	if !f.presettled && len(accepted) != want {
 		f.Fatalf("%d of %d jobs are accepted, want %d: %s", len(accepted), b.count, want, f.status())
 	}
+}
+
+// A job occupies the credit of its sender only until it is accepted, however often it comes back from a worker.
+func failingJobsLeaveTheirLinkFree(f *fixture) {
+	w := f.failingWorker(f.far, 10, deliveryFailed, everyJob)
+	s := f.newSender()
+	for range 6 {
+		f.send(s, 100, 100, traits{})
+		f.sleep(time.Second)
+	}
+	if sent := len(f.messages); sent != 600 {
+		f.Errorf("the sender could send %d of 600 jobs", sent)
+	}
+	w.decide = nil
+	f.sleep(30 * time.Second)
 }
 
 // The jobs exceed the capacity of their link.

@@ -10,7 +10,8 @@ import (
 
 // Other routers report their backlogs only after they have learned that the address has a receiver here. A receiver that
 // drains its link as soon as it has attached, as receiveNoWait of JMS does, would therefore find a full queue empty. At a
-// work queue and behind a waypoint, such a drain waits for the reports, until reportTimeout at the latest.
+// work queue and behind a waypoint, such a drain waits for the reports, until reportTimeout at the latest. So does a drain that follows
+// the end of a job from another router, which reports the next job of a message group only when it has the outcome.
 //
 // At a work queue, an interior router ends the wait when a survey finds that no job is to come. An edge router forwards the drain to
 // its interior router, and ends the wait with the answer. The methods need the lock of the address.
@@ -22,6 +23,8 @@ type reportWait struct {
 	// asksRouters says that interior routers have yet to learn of the address. Otherwise it is new only to an edge router.
 	asksRouters bool
 	asksUplink  bool // this is an edge router
+	// forGroup says that the next job of a message group may be reported, so that the wait applies to old receivers too.
+	forGroup bool
 }
 
 // reportTimeout is how long other routers may take to learn of a receiver and report their backlogs, if rtt is the longest
@@ -57,7 +60,28 @@ func (a lockedAddress) expectReports(first bool, by *transport.Conn) {
 	}
 	c := a.useRemote()
 	asksRouters := first || (now(by) < c.reportsBy() && c.reports.asksRouters)
-	c.reports = &reportWait{deadline: now(by) + reportTimeout(rtt), asksRouters: asksRouters, asksUplink: h.Beyond != nil}
+	forGroup := now(by) < c.reportsBy() && c.reports.forGroup
+	c.reports = &reportWait{deadline: now(by) + reportTimeout(rtt), asksRouters: asksRouters, asksUplink: h.Beyond != nil, forGroup: forGroup}
+}
+
+// expectNextOfGroup is called when a drain begins. It starts the wait for reports if a job from another router has ended since the last
+// drain, and may have had a successor in its group.
+func (a lockedAddress) expectNextOfGroup(by *transport.Conn) {
+	gs := a.groups
+	if gs == nil {
+		return
+	}
+	if gs.hasEnded.Load() {
+		a.match(by)
+	}
+	if !gs.mayFollow {
+		return
+	}
+	gs.mayFollow = false
+	a.expectReports(true, by)
+	if a.remote.reportsBy() != 0 {
+		a.remote.reports.forGroup = true
+	}
 }
 
 // awaitsReports reports whether the drain of dest has to wait for reports. Behind a waypoint, the wait ends as soon as the
@@ -68,6 +92,9 @@ func (c *remoteCredit) awaitsReports(dest *Destination) bool {
 	}
 	if c.host.behindWaypoint() {
 		return !c.knowsBroker()
+	}
+	if c.reports.forGroup {
+		return !dest.served
 	}
 	return dest.bound == amqp.FirstSerial || c.reports.asksUplink
 }

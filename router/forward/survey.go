@@ -98,7 +98,7 @@ func (c Control) HasMessagesFor(router string) bool {
 		return false
 	}
 	dest := a.dests.routers[i]
-	if dest.Load() > 0 || a.hasOutdatedEdge() {
+	if dest.Load() > 0 || a.groups.waitFor(dest) || a.hasOutdatedEdge() {
 		return true
 	}
 	if a.remote == nil {

@@ -82,6 +82,7 @@ func TestGroups(t *testing.T) {
 		{"ExpiryAndPriority", lineIgnoresPriorityAndHonoursTTL},
 		{"Poll", pollFindsTheNextJob},
 		{"Stuck", stuckGroupIsNamed},
+		{"LongProperties", hiddenGroupIsRejected},
 	}
 	for _, scenario := range scenarios {
 		for _, p := range append(slices.Clone(placements), paths[4]) {
@@ -156,9 +157,6 @@ func lineIgnoresPriorityAndHonoursTTL(r *run, s *sender) {
 }
 
 func pollFindsTheNextJob(r *run, s *sender) {
-	if r.near.router != r.far.router {
-		r.Skip("the next job is a round trip away")
-	}
 	w := r.worker(r.far, parcels, 0, 0)
 	r.sleep(propagation)
 	r.sendGroup(s, "a", "a", "a")
@@ -174,6 +172,17 @@ func pollFindsTheNextJob(r *run, s *sender) {
 	r.sleep(5 * time.Second)
 	if len(w.received) != 3 {
 		r.Errorf("3 polls brought %d jobs", len(w.received))
+	}
+}
+
+func hiddenGroupIsRejected(r *run, s *sender) {
+	w := r.holder(r.far)
+	job := r.sendGroup(s, strings.Repeat("a", 60_000), strings.Repeat("a", 60_000), strings.Repeat("b", 70_000))
+	r.wantOut(job[0])
+	r.finish(w, job[0], messaging.Accepted)
+	r.wantOut(job[1])
+	if !r.presettled && job[2].outcome != messaging.StateRejected {
+		r.Errorf("the sender of a job with an unreadable group heard %v", job[2].outcome)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 //     means accepted.
 //   - Proton releases the messages that arrive after the application has closed its link.
 //
-// Such a "parting" settlement takes effect only if the link stays. Until that is known, its messages count as unsettled. The router
+// Such a "parting" settlement takes effect only if the link stays. Otherwise its messages end as if they were unsettled. The router
 // normally knows at the end of the read. It waits for firstPartingWait before it believes a link's first settlement without an outcome.
 //
 // Everything here runs under the lock of the outgoing link's connection.
@@ -26,61 +26,58 @@ const firstPartingWait = 250 * time.Millisecond
 // partings holds the parting settlements of a link that have not taken effect yet.
 type partings struct {
 	link    *Sender
-	pending []parting // in the order of their arrival
-	// omitsOutcomes says that the consumer has stayed after a settlement without an outcome.
-	omitsOutcomes bool
-	timer         transport.Timer
+	pending []parting       // in the order of their arrival
+	timer   transport.Timer // runs during firstPartingWait
 }
 
-// A parting is the settlement of a range of deliveries.
+// A parting is the settlement of a range of deliveries, which are no longer in their session's table.
 type parting struct {
-	first, last amqp.DeliveryNumber
-	released    bool // otherwise it has no outcome
+	c        *Copy
+	id       amqp.DeliveryNumber
+	n        int
+	released bool // otherwise it has no outcome
 }
 
 // mayBeParting reports whether p is a parting settlement.
 func (c *Copy) mayBeParting(p *transport.Disposition) bool {
 	s := c.to
-	if !p.Settled || c.told != messaging.StateNone || !s.isConsumer() || s.repeatsPartings() {
+	if !p.Settled || c.state != copySent || c.told != messaging.StateNone || !s.isConsumer() {
 		return false
 	}
 	switch p.State.Kind {
 	case messaging.StateNone, messaging.StateReceived:
 		return c.impliedOutcome().Kind == messaging.StateAccepted
 	case messaging.StateReleased: // a consumer that has never accepted a message is taken at its word
-		isActive := s.Counters.Accepted > 0 && !s.gone && !s.transacted.Load()
 		kept := c.keep == KeepForDeparture || (c.keep == KeepNot && c.previousMayKeep())
-		return isActive && kept && c.state == copySent && !settle.RefusesForGood(s.outcome())
+		return kept && s.Counters.Accepted > 0 && !s.gone && !s.transacted.Load()
 	}
 	return false
 }
 
-// repeatsPartings reports whether the consumer settles the same deliveries again and again, which must not fill the memory.
-func (s *Sender) repeatsPartings() bool {
-	const slack = 1024 // for settlements whose messages have ended in another way meanwhile
-	return s.partings != nil && len(s.partings.pending) > s.Session().UnsettledSent()+slack
+// partings returns the postponed settlements of the link, or nil if there are none. They are kept at the peer, because few links have any.
+func (s *Sender) partings() *partings {
+	if s.peer.partings == nil {
+		return nil
+	}
+	return (*s.peer.partings)[s]
 }
 
 // deferParting postpones the parting settlement p.
-func (s *Sender) deferParting(p *transport.Disposition) {
-	if s.partings == nil {
-		s.partings = &partings{link: s}
-	}
-	list, released := s.partings, p.State.Kind == messaging.StateReleased
-	switch {
-	case list.timer.Running():
-	case !released && !list.omitsOutcomes && !s.gone:
-		list.timer.Set(s.conn, firstPartingWait, list.expire)
-	case len(list.pending) == 0:
+func (c *Copy) deferParting(p *transport.Disposition) {
+	s, released := c.to, p.State.Kind == messaging.StateReleased
+	list := s.partings()
+	if list == nil {
+		if s.peer.partings == nil {
+			s.peer.partings = new(make(map[*Sender]*partings))
+		}
+		list = &partings{link: s}
+		(*s.peer.partings)[s] = list
 		s.conn.Defer(list)
 	}
-	list.pending = append(list.pending, parting{p.ID, p.ID + amqp.DeliveryNumber(p.N-1), released})
-}
-
-// expire ends the wait that follows the first settlement without an outcome.
-func (list *partings) expire() {
-	list.omitsOutcomes = true
-	list.apply()
+	if !released && !s.gone && !list.timer.Running() && !s.outlet.flags.has(outletOmitsOutcomes) {
+		list.timer.Set(s.conn, firstPartingWait, list.expire)
+	}
+	list.pending = append(list.pending, parting{c, p.ID, p.N, released})
 }
 
 // EndBatch implements transport.Batcher.
@@ -90,26 +87,35 @@ func (list *partings) EndBatch() {
 	}
 }
 
-// apply lets the settlements take effect. If the link has ended, their messages end like any that it has left unsettled.
+// expire ends firstPartingWait, which the link has outlasted.
+func (list *partings) expire() {
+	list.link.outlet.flags.set(outletOmitsOutcomes, true)
+	list.apply()
+}
+
+// cancelWait ends firstPartingWait because the link has ended. list may be nil.
+func (list *partings) cancelWait() {
+	if list != nil && list.timer.Running() {
+		list.timer.Stop()
+		list.apply()
+	}
+}
+
+// apply lets the settlements take effect, unless the link has ended. A release also does so if the consumer has not left cleanly.
 func (list *partings) apply() {
 	s, pending := list.link, list.pending
 	list.pending = nil
+	if s.partings() == list {
+		delete(*s.peer.partings, s)
+	}
 	for _, p := range pending {
-		disposition := transport.Disposition{Settled: true}
-		if p.released {
-			disposition.State = messaging.Released
+		switch {
+		case s.gone && (!p.released || s.exit == settle.ExitClean):
+			p.c.Lost(p.id, p.n)
+		case p.released:
+			p.c.dispose(&transport.Disposition{ID: p.id, N: p.n, Settled: true, State: messaging.Released})
+		default:
+			p.c.dispose(&transport.Disposition{ID: p.id, N: p.n, Settled: true})
 		}
-		s.Session().SentIn(p.first, p.last, func(id amqp.DeliveryNumber, n int, u transport.Unsettled) (settled bool) {
-			c, isCopy := u.(*Copy)
-			switch {
-			case !isCopy || c.to != s:
-				return false
-			case s.gone:
-				c.Lost(id, n)
-				return true
-			}
-			disposition.ID, disposition.N = id, n
-			return c.dispose(&disposition)
-		})
 	}
 }

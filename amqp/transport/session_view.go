@@ -16,6 +16,3 @@ func (s *Session) Unsettled(f func(n int, u Unsettled)) {
 // OldestSent is the outgoing delivery that has been unsettled for longest, nil if
 // there is none.
 func (s *Session) OldestSent() Unsettled { return s.sent.Oldest() }
-
-// UnsettledSent returns the number of outgoing deliveries that are unsettled.
-func (s *Session) UnsettledSent() int { return s.sent.Len() }

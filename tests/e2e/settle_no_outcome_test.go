@@ -90,9 +90,12 @@ func TestNoOutcome_FromAWorkerThatLeaves(t *testing.T) {
 						time.Sleep(pause)
 						first.Write(ending)
 						wait(1)
-						second := to.Receiver("second", "q", 10)
+						second := to.Connect("second")
+						second.Write(Receiving("second", 0, "q"), Flow(0, 0, 10))
 						wait(2)
 						wantFrames(second, "transfer", 3)
+						second.Write(Disposition(amqp.RoleReceiver, 0, 2, true, messaging.Accepted))
+						wait(1)
 					})
 				})
 			}
@@ -116,9 +119,12 @@ func TestNoOutcome_LaterSettlementsWaitOnlyForTheirRead(t *testing.T) {
 		time.Sleep(50 * time.Millisecond)
 		out.Until("", "disposition first=1 settled state=accepted")
 		first.Write(Settle(2, messaging.DeliveryState{}), &frames.Detach{Closed: true})
-		second := to.Receiver("second", "q", 10)
+		second := to.Connect("second")
+		second.Write(Receiving("second", 0, "q"), Flow(0, 0, 10))
 		wait(2)
 		wantFrames(second, "transfer", 1)
+		second.Write(Settle(0, messaging.Accepted))
+		wait(1)
 	})
 }
 

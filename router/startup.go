@@ -22,6 +22,8 @@ import (
 // All such messages wait while a neighbour is in sight. A router that sees no neighbour may be alone, and must then be usable
 // at once, so only durable messages wait for the neighbours that may still connect. No wait lasts beyond joinPatience.
 // Messages that do not wait are counted until the router has learnt the subscriptions (forward/topic_isolation.go).
+//
+// The jobs of ordered queues wait as long as durable messages do, because a neighbour may have their predecessors (package precedence).
 
 // startup is the state of a router that learns the subscriptions.
 type startup struct {
@@ -42,6 +44,7 @@ func (s *startup) begin(state *live.State, srv *server.Server) {
 	s.state, s.server, s.meshed = state, srv, srv.MayHaveNeighbours()
 	if s.meshed || state.Agent != nil {
 		state.Shared.Startup = &s.Startup
+		state.Shared.Table.Precedence.SetJoining(true)
 		state.Shared.Table.Topics.BeginIsolation()
 		srv.Tasks.Go(s.run)
 	}
@@ -98,11 +101,14 @@ func (s *startup) run(ctx context.Context) {
 
 // hold keeps the state up to date until the start-up is over.
 func (s *startup) hold(ctx context.Context) {
+	claims := &s.state.Shared.Table.Precedence
 	defer s.Set(links.StartupOver)
+	defer claims.SetJoining(false)
 	reconnected := time.After(time.Until(s.state.Started.Add(reconnectPatience)))
 	deadline := time.After(time.Until(s.state.Started.Add(joinPatience)))
 	for state := s.evaluate(); state != links.StartupOver; state = s.evaluate() {
 		s.Set(state)
+		claims.SetJoining(state != links.HoldNone)
 		select {
 		case <-ctx.Done():
 			return

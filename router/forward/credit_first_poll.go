@@ -25,6 +25,14 @@ type reportWait struct {
 	asksUplink  bool // this is an edge router
 	// forGroup says that the next job of a message group may be reported, so that the wait applies to old receivers too.
 	forGroup bool
+	served   []*Destination // with forGroup, the draining receivers that have got a job, and so wait no longer
+}
+
+// noteServed records that dest has got a job. w may be nil.
+func (w *reportWait) noteServed(dest *Destination) {
+	if w != nil && w.forGroup && dest.drains && !slices.Contains(w.served, dest) {
+		w.served = append(w.served, dest)
+	}
 }
 
 // reportTimeout is how long other routers may take to learn of a receiver and report their backlogs, if rtt is the longest
@@ -94,7 +102,7 @@ func (c *remoteCredit) awaitsReports(dest *Destination) bool {
 		return !c.knowsBroker()
 	}
 	if c.reports.forGroup {
-		return !dest.served
+		return !slices.Contains(c.reports.served, dest)
 	}
 	return dest.bound == amqp.FirstSerial || c.reports.asksUplink
 }

@@ -77,7 +77,6 @@ type rollout struct {
 	passed       []*message  // see watchGroups
 
 	accepted  []*message // jobs that must be done or become dead letters
-	overtaken bool       // a router has warned of the order
 	load      rollingLoad
 }
 
@@ -342,8 +341,6 @@ func (o *rollout) checkLog(id string) {
 		o.accepted = nil
 	}
 	for _, line := range o.mesh.Router(id).Inside().Logs.Recent(100) {
-		ofGroups := strings.Contains(line.Text, parcels)
-		o.overtaken = o.overtaken || (strings.Contains(line.Text, "can overtake") && !ofGroups)
 		if strings.Contains(line.Text, "jobs are lost") && !alone {
 			o.Errorf("%s: %s", id, line.Text)
 		}
@@ -383,10 +380,10 @@ func (o *rollout) checkJobs() {
 	}
 }
 
-// checkEntries checks that the entries from each router have first arrived in their order, unless a router has warned.
+// checkEntries checks that the entries from each router have first arrived in their order.
 func (o *rollout) checkEntries() {
 	r := o.residents[entries]
-	if r == nil || o.overtaken {
+	if r == nil {
 		return
 	}
 	last := make(map[string]int)
@@ -395,7 +392,7 @@ func (o *rollout) checkEntries() {
 		for _, m := range w.received {
 			from := m.sender.conn.router.ID
 			if !seen[m] && m.number < last[from] {
-				o.Errorf("%v was overtaken by message %d without a warning", m, last[from])
+				o.Errorf("%v was overtaken by message %d", m, last[from])
 				return
 			}
 			seen[m] = true

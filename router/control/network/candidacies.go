@@ -29,6 +29,9 @@ func (n *Network) announceCandidacy(key string, on bool) {
 // learnCandidacy reports whether a key of another router is a candidacy. If so, it records the change and wakes the address
 // that the election is for.
 func (n *Network) learnCandidacy(key, router string, on bool) bool {
+	if n.learnClaim(key, router, on) {
+		return true
+	}
 	key = n.board.Learn(key, router, on)
 	if key == "" {
 		return false

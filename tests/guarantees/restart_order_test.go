@@ -1,0 +1,184 @@
+package guarantees
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/amqp/messaging"
+)
+
+// An orderedRestart restarts routers while a queue with singleActive or messageGroups has a backlog, and its producer goes on.
+type orderedRestart struct {
+	*run
+	queue  string
+	worker *resident
+	jobs   []*message // in the order in which they were accepted
+}
+
+func restartOrdered(t *testing.T, routers, queue, workerAt string, scenario func(*orderedRestart)) {
+	p := path{routers: strings.Split(strings.TrimSuffix(routers, "-"), "-"), ring: strings.HasSuffix(routers, "-"), configure: withRollingQueues}
+	executeWithoutLedger(t, cell{path: p, size: small, rtt: shortRTT}, func(r *run) {
+		o := &orderedRestart{run: r, queue: queue}
+		o.worker = &resident{router: workerAt, prefetch: 1, jobTime: time.Second}
+		o.attachWorker()
+		scenario(o)
+	})
+}
+
+func (o *orderedRestart) at(id string) site {
+	return site{router: o.routers[0].Mesh().Router(id)}
+}
+
+func (o *orderedRestart) attachWorker() {
+	if w := o.worker; w.router != "" {
+		w.workers = append(w.workers, o.run.worker(o.at(w.router), o.queue, w.prefetch, w.jobTime))
+	}
+}
+
+// submit has n jobs of the given groups accepted, or of three groups.
+func (o *orderedRestart) submit(id string, n int, groups ...string) []*message {
+	o.Helper()
+	if groups == nil {
+		groups = []string{"a", "b", "c"}
+	}
+	first := len(o.messages)
+	s := o.sender(o.at(id), o.queue)
+	for i := range n {
+		s.enqueue(1, traits{group: groups[i%len(groups)]}.template(100, false))
+	}
+	o.await(5*time.Second, "the outcomes", func() bool { return s.sent == n && !s.waiting() })
+	s.close()
+	o.jobs = append(o.jobs, o.messages[first:]...)
+	return o.messages[first:]
+}
+
+func (o *orderedRestart) stop(id string) {
+	o.unlocked(o.at(id).router.Stop)
+	o.unlocked(o.at(id).router.Ended)
+}
+
+func (o *orderedRestart) start(id string) {
+	o.unlocked(func() { o.at(id).router.Restart() })
+	if o.worker.router == id {
+		o.attachWorker()
+	}
+}
+
+// wantOrder checks that all jobs are done, and that each has first reached a worker after those before it.
+func (o *orderedRestart) wantOrder() {
+	o.Helper()
+	o.await(10*time.Minute, "all jobs", func() bool { return !slices.ContainsFunc(o.jobs, isUnfinished) })
+	last := make(map[string]int)
+	seen := make(map[*message]bool)
+	for _, w := range o.worker.workers {
+		for _, m := range w.received {
+			line := ""
+			if o.queue == parcels {
+				line = m.group
+			}
+			if !seen[m] && m.number < last[line] {
+				o.Fatalf("%v was overtaken by message %d", m, last[line])
+			}
+			seen[m] = true
+			last[line] = max(last[line], m.number)
+		}
+	}
+}
+
+// The first router has the producer. A name that ends in a hyphen stands for a ring.
+func TestRestartOrder_ProducerReturns(t *testing.T) {
+	for _, c := range []struct{ routers, workerAt string }{
+		{"E-A", "A"}, {"E-A", "E"}, {"E-A-B", "B"}, {"E1-A-E2", "E2"}, {"A-B", "A"}, {"A-B", "B"}, {"A-B-C", "C"}, {"A-B-E", "E"},
+	} {
+		for _, queue := range []string{entries, parcels} {
+			t.Run(fmt.Sprint(c.routers, "/", c.workerAt, "/", queue), func(t *testing.T) {
+				restartOrdered(t, c.routers, queue, c.workerAt, func(o *orderedRestart) {
+					first := o.path.routers[0]
+					for range 2 {
+						o.submit(first, 90)
+						o.sleep(8 * time.Second)
+						o.stop(first)
+						o.start(first)
+					}
+					o.submit(first, 20)
+					o.wantOrder()
+				})
+			})
+		}
+	}
+}
+
+// As behind a load balancer, the producer goes on at the next router as soon as its own begins to stop.
+func TestRestartOrder_RollingRestart(t *testing.T) {
+	for _, order := range []string{"ABC", "ACB", "BCA"} {
+		for _, queue := range []string{entries, parcels} {
+			t.Run(order+"/"+queue, func(t *testing.T) {
+				restartOrdered(t, "A-B-C-", queue, "C", func(o *orderedRestart) {
+					ids := strings.Split(order, "")
+					o.submit(ids[0], 150)
+					for i, id := range ids {
+						o.unlocked(o.at(id).router.Stop)
+						o.sleep(500 * time.Millisecond)
+						o.submit(ids[(i+1)%len(ids)], 9)
+						o.unlocked(o.at(id).router.Ended)
+						o.start(id)
+						o.sleep(8 * time.Second)
+					}
+					o.wantOrder()
+				})
+			})
+		}
+	}
+}
+
+func TestRestartOrder_WorkerComesMuchLater(t *testing.T) {
+	for _, queue := range []string{entries, parcels} {
+		for _, workerAt := range []string{"E", "A"} {
+			t.Run(queue+"/"+workerAt, func(t *testing.T) {
+				restartOrdered(t, "E-A", queue, "", func(o *orderedRestart) {
+					o.submit("E", 30)
+					o.stop("E")
+					o.start("E")
+					o.submit("E", 30)
+					o.sleep(6 * time.Minute)
+					o.worker.router = workerAt
+					o.attachWorker()
+					o.wantOrder()
+				})
+			})
+		}
+	}
+}
+
+// The groups "a" and "b" have different bits in a claim, and "b" shares its bit with sharesWithB.
+func TestRestartOrder_FailingGroup(t *testing.T) {
+	const sharesWithB = "g71"
+	restartOrdered(t, "E-A", parcels, "", func(o *orderedRestart) {
+		failing := o.submit("E", 2, "a", "b")[1]
+		o.stop("E")
+		o.start("E")
+		later := o.submit("E", 3, "a", "", sharesWithB)
+		w := o.run.worker(o.at("A"), parcels, 10, 24*time.Hour)
+		finishOthers := func(d time.Duration) {
+			for range d / time.Second {
+				o.sleep(time.Second)
+				for _, held := range slices.Clone(w.pending) {
+					if held.message != failing {
+						o.finish(w, held.message, messaging.Accepted)
+					}
+				}
+			}
+		}
+		finishOthers(5 * time.Second)
+		if isUnfinished(later[0]) || isUnfinished(later[1]) || !isUnfinished(later[2]) {
+			o.Fatalf("while one group hangs, the worker has got %v", w.received)
+		}
+		finishOthers(6 * time.Minute)
+		if isUnfinished(later[2]) {
+			o.Error("the wait for the hanging group has no end")
+		}
+	})
+}

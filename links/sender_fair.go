@@ -2,7 +2,9 @@ package links
 
 import (
 	"bytes"
+	"cmp"
 	"hash/maphash"
+	"slices"
 
 	"sluice/amqp/transport"
 )
@@ -36,6 +38,8 @@ const (
 	// maxPassed is how many messages in a row may overtake messages of lower priority before the oldest message gets a
 	// turn.
 	maxPassed = 15
+	// offerTurnBytes is about how many bytes of jobs that are handed over (job_handover.go) a queue sends in one turn.
+	offerTurnBytes = 4 << 10
 )
 
 var flowSeed = maphash.MakeSeed()
@@ -94,7 +98,7 @@ func (s *Sender) NextPriority() (priority int, group any) {
 	return int(c.d.Priority), group
 }
 
-// sortQueue assigns virtual start times to the newly queued messages, and inserts each at its position in the sorted queue.
+// sortQueue assigns virtual start times to the newly queued messages, and merges them into the sorted queue.
 func (s *Sender) sortQueue() {
 	queue := s.taken[s.next:]
 	if len(queue) < 2 {
@@ -109,29 +113,59 @@ func (s *Sender) sortQueue() {
 		sorted--
 	}
 	for i := sorted; i < len(queue); i++ {
-		it := queue[i]
+		it := &queue[i]
 		key := it.c.flow()
+		it.priority = key.priority
 		it.start = max(s.fair.now[key.priority], s.fair.finish[key], 1)
 		s.fair.finish[key] = it.start + int64(it.c.n)*it.c.d.Largest()
-		// A binary search would be wrong: the rest of a batch that promoteOldest has moved may be at the front, out of
-		// order.
-		at := i
-		for at > 0 && it.precedes(&queue[at-1]) {
-			at--
+		if i > sorted && it.sharesTurnWith(&queue[i-1]) {
+			it.start = queue[i-1].start
 		}
-		if at < i && !it.compact && !it.c.multi {
+	}
+	if slices.IsSortedFunc(queue[max(sorted-1, 0):], compareItems) {
+		return
+	}
+	for i := sorted; i < len(queue); i++ {
+		if it := &queue[i]; !it.compact && !it.c.multi {
 			it.compactContent() // Sender.compact only looks at the end of the queue
 		}
-		copy(queue[at+1:i+1], queue[at:i])
-		queue[at] = it
+	}
+	mergeTail(queue, sorted)
+}
+
+// sharesTurnWith reports whether the item is sent right after previous, because both are small jobs of one offer. Alternating
+// between the offers of many queues job by job would cost both routers a visit to another address for each job.
+func (it *item) sharesTurnWith(previous *item) bool {
+	sameOffer := it.c.heir() != nil && it.c.outlet == previous.c.outlet && it.priority == previous.priority
+	return sameOffer && it.start-previous.start < offerTurnBytes
+}
+
+// mergeTail sorts the items from the index sorted on, and merges them into the items before. It works from the back, so that it
+// moves each item once. A binary search would be wrong: the rest of a batch that promoteOldest has moved may be at the front, out of
+// order.
+func mergeTail(queue []item, sorted int) {
+	added := slices.Clone(queue[sorted:])
+	for i := range added {
+		added[i].order = uint32(i)
+	}
+	slices.SortFunc(added, func(a, b item) int { // several times as fast as a stable sort
+		return cmp.Or(compareItems(a, b), cmp.Compare(a.order, b.order))
+	})
+	for i, it := range slices.Backward(added) {
+		for sorted > 0 && compareItems(it, queue[sorted-1]) < 0 {
+			queue[sorted+i] = queue[sorted-1]
+			sorted--
+		}
+		queue[sorted+i] = it
 	}
 }
 
-// precedes reports whether it is to be sent before other.
-func (it *item) precedes(other *item) bool {
-	p := it.c.d.Priority
-	q := other.c.d.Priority
-	return p > q || (p == q && it.start < other.start)
+// compareItems orders items by descending priority, and then by start time.
+func compareItems(a, b item) int {
+	if a.priority != b.priority {
+		return cmp.Compare(b.priority, a.priority)
+	}
+	return cmp.Compare(a.start, b.start)
 }
 
 // advance is called before the first message of queue is taken. It moves the oldest message to the front if that is due for
@@ -155,11 +189,14 @@ func promoteOldest(queue []item) {
 	oldest := 0
 	seen := 0
 	for i := range queue {
-		d := queue[i].c.d
-		if seen&(1<<d.Priority) == 0 && d.Arrived < queue[oldest].c.d.Arrived {
+		it := &queue[i]
+		if it.start == 0 { // not sorted yet
+			it.priority = it.c.d.Priority
+		}
+		if seen&(1<<it.priority) == 0 && it.c.d.Arrived < queue[oldest].c.d.Arrived {
 			oldest = i
 		}
-		seen |= 1 << d.Priority
+		seen |= 1 << it.priority
 	}
 	it := queue[oldest]
 	copy(queue[1:], queue[:oldest])

@@ -392,3 +392,23 @@ func TestBacklog_WholeMeshStopsWithASlowReader(t *testing.T) {
 		})
 	}
 }
+
+// The queues have more jobs than a neighbour is offered at a time.
+func TestBacklog_OfManyQueues(t *testing.T) {
+	const queues, jobs = 100, 200
+	c := queueLine("E-A")
+	c.path.bandwidth = 5e6
+	executeWithoutLedger(t, c, func(r *run) {
+		for i := range queues {
+			name := fmt.Sprint(queued, "/", i)
+			r.sendAndLeave(name, name, jobs)
+		}
+		r.timeShutdown(r.near.router)
+		r.wantLogged(r.near.router, 0, "jobs are lost")
+		for i := range queues {
+			if got := r.far.router.Address(fmt.Sprint(queued, "/", i)).Measure().Waiting; got != jobs {
+				r.Errorf("queue %d has %d jobs at the neighbour, want %d", i, got, jobs)
+			}
+		}
+	})
+}

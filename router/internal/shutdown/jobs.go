@@ -1,7 +1,9 @@
 package shutdown
 
 import (
+	"cmp"
 	"maps"
+	"slices"
 	"time"
 
 	"sluice/amqp/transport"
@@ -18,6 +20,9 @@ const (
 	batchGrowth = 3
 	// slowLine is the rate, in bytes per second, that any line to a neighbour is taken to have.
 	slowLine = 32 << 10
+	// Each poll visits every queue. So polls that only wait are pausePerQueue apart for each queue, up to maxPause.
+	pausePerQueue = 25 * time.Microsecond
+	maxPause      = settling / 2
 )
 
 // A rescue is the state of saving jobs.
@@ -27,6 +32,7 @@ type rescue struct {
 	edge   bool
 	stage  stage
 	queues map[links.Address]*queue
+	pause  time.Duration // for which the jobs need no further step
 
 	neighbours  []*neighbour
 	connectedAt time.Time // since when some interior router has been connected
@@ -58,33 +64,47 @@ func (r *rescue) step(alone bool) (hasJobs bool) {
 	now := time.Now()
 	r.stage = max(r.stage, r.times.stageAt(now))
 	r.reviewOffers(now)
-	var queues []*queue
-	var situations []situation
+	plans := make([]plan, 0, len(r.queues))
 	var bytes int64
 	r.state.Shared.Table.Active(func(a *forward.Address) {
 		if q, s := r.observe(a, now); q != nil {
-			queues = append(queues, q)
-			situations = append(situations, s)
+			plans = append(plans, plan{queue: q, situation: s})
 			bytes += q.bytes
 		}
 	})
 	congested := r.planLines(bytes, now)
+	overtaken := make(map[*queue]bool)
+	for i := range plans {
+		p := &plans[i]
+		p.situation.alone = alone
+		p.situation.congested = congested
+		p.situation.small = float64(bytes) <= slowLine*r.times.handOver.Sub(now).Seconds()
+		r.prepare(p, now)
+		if p.offers && p.queue.offerOvertakesHeld(p.situation) {
+			overtaken[p.queue] = true
+		}
+	}
+	if len(overtaken) > 0 { // for all queues together, because this visits every link
+		r.requeue(func(_ *links.Sender, q *queue, heir *links.Hop) bool { return heir == nil && overtaken[q] }, keepsNone)
+	}
+	// The queues take turns at a busy neighbour.
+	slices.SortStableFunc(plans, func(a, b plan) int { return cmp.Compare(a.queue.offers.made, b.queue.offers.made) })
 	fates := make(map[*queue]fate)
 	leave := make(map[*queue]bool)
 	takesBack, recalls := false, false
-	for i, q := range queues {
-		s := situations[i]
-		s.alone = alone
-		s.congested = congested
-		s.small = float64(bytes) <= slowLine*r.times.handOver.Sub(now).Seconds()
-		f := r.carryOut(q, s, decide(s), now)
-		fates[q] = f
+	for _, p := range plans {
+		q, s := p.queue, p.situation
+		f := r.carryOut(p, now)
+		if f.takeBack != none || f.recall {
+			fates[q] = f
+		}
 		if s.ordered && !s.grouped && f.offer == all && !f.recall && r.stage != final {
 			leave[q] = true // now, so that the jobs at other routers stay ahead of those that are handed over
 		}
 		takesBack = takesBack || f.takeBack != none
 		recalls = recalls || f.recall
 	}
+	r.pause = r.pauseAfter(plans)
 	if len(leave) > 0 {
 		r.leaveJobs(func(q *queue) bool { return leave[q] })
 	}
@@ -103,6 +123,18 @@ func (r *rescue) step(alone bool) (hasJobs bool) {
 		})
 	}
 	return now.Sub(r.jobsSeen) < settling
+}
+
+// pauseAfter returns for how long the jobs need no step after these plans. That is 0 while a backlog leaves in batches, one each
+// step.
+func (r *rescue) pauseAfter(plans []plan) time.Duration {
+	hasRoom := slices.ContainsFunc(r.neighbours, func(n *neighbour) bool { return !n.isBusy() })
+	for _, p := range plans {
+		if p.queue.queued > 0 && (p.fate.setAside != none || (p.offers && hasRoom)) {
+			return 0
+		}
+	}
+	return min(time.Duration(len(plans))*pausePerQueue, maxPause)
 }
 
 // observe returns the queue and the situation of an address, apart from the fields that concern all queues. The queue is nil if the
@@ -189,8 +221,18 @@ func (r *rescue) findReaders(q *queue, now time.Time) (found bool) {
 	return found
 }
 
-// carryOut applies a fate to the queued jobs. It returns what is left to do for the jobs that workers hold.
-func (r *rescue) carryOut(q *queue, s situation, f fate, now time.Time) fate {
+// A plan is the decision on one queue in the current poll.
+type plan struct {
+	queue     *queue
+	situation situation
+	fate      fate
+	offers    bool // the next offer is due
+}
+
+// prepare decides the fate of a queue, and applies the part of it that precedes an offer.
+func (r *rescue) prepare(p *plan, now time.Time) {
+	q, s := p.queue, p.situation
+	f := decide(s)
 	c := q.address.Control()
 	o := &q.offers
 	pauses := q.pausesDelivery(s, f)
@@ -213,12 +255,20 @@ func (r *rescue) carryOut(q *queue, s situation, f fate, now time.Time) fate {
 	}
 	// The jobs that were delivered last travel on another link, and must arrive first.
 	couldOvertake := pauses && s.stage != final && now.Sub(q.deliveredAt) < r.times.scaled(settling)
-	if f.offer != none && q.offerable && !now.Before(o.resumeAt) && !couldOvertake {
-		r.offer(q, s, f.offer)
+	p.fate = f
+	p.offers = f.offer != none && q.offerable && !now.Before(o.resumeAt) && !couldOvertake
+}
+
+// carryOut applies the rest of a plan to the queued jobs. It returns what is left to do for the jobs that workers hold.
+func (r *rescue) carryOut(p plan, now time.Time) fate {
+	q, f := p.queue, p.fate
+	o := &q.offers
+	if p.offers {
+		r.offer(q, p.situation, f.offer)
 	}
 	if f.passBacklog != q.passesBacklog {
 		q.passesBacklog = f.passBacklog
-		c.KeepBacklog(!f.passBacklog)
+		q.address.Control().KeepBacklog(!f.passBacklog)
 	}
 	switch {
 	case f.takeBack == excess && (!q.holdsExcess() || (f.offer == none && q.demand == 0)):
@@ -232,17 +282,19 @@ func (r *rescue) carryOut(q *queue, s situation, f fate, now time.Time) fate {
 	return f
 }
 
-// offer makes the queue's next offer.
+// offerOvertakesHeld reports whether the jobs that workers hold have to be taken back before the next offer.
 //
 // At an ordered queue, the first offer overtakes the held jobs that the router's own worker will not finish, so they are taken back
 // first. A large backlog leaves too early for that, because saving it needs both the line and the worker. With message groups, the
 // held jobs are always taken back, also from other routers, so that each group leaves whole.
-func (r *rescue) offer(q *queue, s situation, part share) {
+func (q *queue) offerOvertakesHeld(s situation) bool {
 	finishesThem := q.held <= 1 && s.progress
 	wouldOvertake := s.ordered && q.offers.made == 0 && s.stage >= middle && !finishesThem
-	if (s.ownWorker && wouldOvertake) || (s.grouped && q.held > 0) {
-		r.requeue(func(_ *links.Sender, other *queue, heir *links.Hop) bool { return other == q && heir == nil }, keepsNone)
-	}
+	return (s.ownWorker && wouldOvertake) || (s.grouped && q.held > 0)
+}
+
+// offer makes the queue's next offer.
+func (r *rescue) offer(q *queue, s situation, part share) {
 	b := batch{queue: q.address, bytes: q.bytes, ordered: s.ordered, ofTenant: q.ofTenant, lastChance: s.stage == final}
 	if part == excess {
 		b.keep = q.keptQueued()

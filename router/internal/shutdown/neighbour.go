@@ -21,6 +21,9 @@ const (
 	promptAnswer = 250 * time.Millisecond
 	// slowTime is how long a line must stay slow to prove that it is more than a retransmission or a pause of the neighbour.
 	slowTime = 750 * time.Millisecond
+	// maxUnanswered is the number of offered jobs at which further offers to a neighbour wait. These jobs share the send queue of one
+	// link, which is kept sorted under the connection's lock.
+	maxUnanswered = 8 * maxBatch
 )
 
 // A neighbour is a connected interior router that takes jobs over.
@@ -30,6 +33,9 @@ type neighbour struct {
 	answered int64   // the part of offered that has been taken or has come back
 	window   int64   // limits the unanswered bytes
 	rate     float64 // bytes per second; 0 while the answers are prompt
+
+	unanswered int       // offered jobs, of all queues
+	activeAt   time.Time // when it last made progress with them, or got the first of them
 
 	ignoresTenants bool // it runs 0.8 (tenant_check.go)
 
@@ -56,6 +62,26 @@ func updateNeighbours(known []*neighbour, ways []*links.Way) []*neighbour {
 
 // room returns how many more bytes the neighbour may be offered.
 func (n *neighbour) room() int64 { return n.limit - (n.offered - n.answered) }
+
+// noteOffer counts the jobs of a new offer.
+func (n *neighbour) noteOffer(jobs int, now time.Time) {
+	if n.unanswered == 0 {
+		n.activeAt = now
+	}
+	n.unanswered += jobs
+}
+
+// noteAnswers records progress, in which so many offered jobs have been taken or have come back.
+func (n *neighbour) noteAnswers(jobs int, now time.Time) {
+	n.unanswered -= jobs
+	n.activeAt = now
+}
+
+// isBusy reports whether the neighbour is working on enough jobs. A silent neighbour is not busy, because a queue learns of the
+// silence only from an offer of its own.
+func (n *neighbour) isBusy() bool {
+	return n.unanswered >= maxUnanswered && time.Since(n.activeAt) < slowTime
+}
 
 // measure notes how long an offer has taken so far, beyond the round trip, and how many bytes of all queues have been answered in
 // that time.

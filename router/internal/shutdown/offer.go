@@ -80,6 +80,7 @@ func (p *offer) poll(now time.Time, patience time.Duration) (taken int, answered
 	written := p.heir.HandoverBytes() // a large job may take long
 	if ended > p.ended || written > p.written {
 		p.to.answered += int64(ended-p.ended) * p.jobBytes
+		p.to.noteAnswers(ended-p.ended, now)
 		p.ended = ended
 		p.written = written
 		p.progressAt = now
@@ -175,7 +176,7 @@ func (o *offers) offer(b batch, neighbours []*neighbour) {
 		}
 		unanswered, isSpaced := o.pendingAt(n)
 		overlaps := b.isExcess && o.refusals == 0 && unanswered < maxOverlap && isSpaced
-		isFree := n.room() > 0 && (unanswered == 0 || overlaps)
+		isFree := n.room() > 0 && (b.lastChance || !n.isBusy()) && (unanswered == 0 || overlaps)
 		if isFree && !o.send(b, n, extra, o.refusals >= len(neighbours)) {
 			continue
 		}
@@ -222,6 +223,7 @@ func (o *offers) send(b batch, n *neighbour, extra, probes bool) bool {
 		sent: sent, jobBytes: jobBytes, answeredBefore: n.answered, madeAt: now, progressAt: now,
 	})
 	o.made++
+	n.noteOffer(sent, now)
 	n.offered += int64(sent) * jobBytes
 	return true
 }

@@ -7,6 +7,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/buffers"
 	"sluice/links"
 )
 
@@ -20,6 +21,8 @@ type Sender struct {
 	at    int                 // bytes of its payload that have been written
 	cut   bool                // a part of it has been written
 	id    amqp.DeliveryNumber // of the delivery that is being written
+
+	fragment messaging.Fragment // of that delivery
 
 	unsettled int64           // deliveries
 	postings  postings        // work.go
@@ -264,7 +267,8 @@ func (s *Sender) write(o *transport.Output, f *frame) int {
 			s.Session().Dispose(amqp.RoleSender, s.id, 1, true, t.State.Clone())
 		}
 	}
-	s.Session().Send(o, s.ep, t, nil, f.payload.Part(s.at, s.at+n))
+	part := f.payload.Part(s.at, s.at+n)
+	s.send(o, t, part, f.first && !s.cut)
 	s.Counters.Bytes += uint64(n)
 	if rest > 0 {
 		s.at, s.cut = s.at+n, true
@@ -281,6 +285,22 @@ func (s *Sender) write(o *transport.Output, f *frame) int {
 	}
 	s.advance(f)
 	return n + frameBytes
+}
+
+// send sends one transfer. A client's aborted delivery ends so that it cannot be decoded.
+func (s *Sender) send(o *transport.Output, t *frames.Transfer, part buffers.Slice, first bool) {
+	if first {
+		s.fragment = messaging.Fragment{}
+	}
+	switch {
+	case s.Far(): // brokers and routers understand an abort
+	case t.Aborted && !first:
+		s.Session().Send(o, s.ep, t, s.fragment.AbortPayload())
+		return
+	case t.More:
+		s.fragment.Write(part.Bytes())
+	}
+	s.Session().Send(o, s.ep, t, nil, part)
 }
 
 // settled notes that a delivery is settled at this end.

@@ -47,6 +47,9 @@ type Ledger struct {
 	topics Balance // reported as otherTopics
 
 	aborts, fallbacks atomic.Uint64 // see StreamCounts
+
+	// Withheld has the messages that have arrived, and are counted at no address yet.
+	Withheld Withheld
 }
 
 // A ledgerShard holds the balances whose names hash to it.

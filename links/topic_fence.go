@@ -1,7 +1,6 @@
 package links
 
 import (
-	"slices"
 	"time"
 
 	"sluice/amqp/messaging"
@@ -64,6 +63,7 @@ type fenceKey struct {
 type confirmation struct {
 	ended   bool // the messages need wait no longer
 	waiters []confirmationWaiter
+	index   map[confirmationWaiter]int // into waiters
 }
 
 // A confirmationWaiter is notified when a confirmation that it waits for has ended.
@@ -73,9 +73,14 @@ func (c *confirmation) pending() bool { return c != nil && !c.ended }
 
 // notify registers w to be notified of the end of c.
 func (c *confirmation) notify(w confirmationWaiter) {
-	if !slices.Contains(c.waiters, w) {
-		c.waiters = append(c.waiters, w)
+	if _, known := c.index[w]; known {
+		return
 	}
+	if c.index == nil {
+		c.index = make(map[confirmationWaiter]int)
+	}
+	c.index[w] = len(c.waiters)
+	c.waiters = append(c.waiters, w)
 }
 
 // Subscribed records that the peer has made a new subscription. It starts a new fence, in which earlier confirmations do not
@@ -135,7 +140,7 @@ func (f *fence) ask(conn *transport.Conn, key fenceKey) *confirmation {
 func (c *confirmation) end(*transport.Conn) {
 	waiters := c.waiters
 	c.ended = true
-	c.waiters = nil
+	c.waiters, c.index = nil, nil
 	for _, w := range waiters {
 		w.confirmed()
 	}
@@ -188,7 +193,7 @@ type detachedLink struct {
 }
 
 // withhold is called when the link ends. If its messages still have to wait for confirmations, it keeps them from being
-// forwarded, unless that would exceed maxWithheldBytes or the router is short of memory.
+// forwarded, unless that would exceed maxWithheldBytes or the router is short of memory, or is about to exit.
 func (r *Receiver) withhold() {
 	f := r.peer.fence
 	if f == nil || f.withheld+r.backlog.Bytes() > maxWithheldBytes || r.holder().Pool().Short() {
@@ -201,26 +206,36 @@ func (r *Receiver) withhold() {
 			if !c.pending() {
 				continue
 			}
-			if at := slices.Index(c.waiters, confirmationWaiter(r)); at >= 0 {
+			if at, waits := c.index[r]; waits {
+				delete(c.index, r)
 				c.waiters[at] = d
 				d.pending++
 			}
 		}
 	}
-	r.withheld = d.pending > 0
+	r.withheld = d.pending > 0 && withheldOf(r.Conn()).add(d)
 	if r.withheld {
 		f.withheld += d.bytes
 	}
 }
 
-// confirmed implements confirmationWaiter. After the last confirmation it forwards the messages, and completes the end of
-// the link.
+// confirmed implements confirmationWaiter.
 func (d *detachedLink) confirmed() {
 	d.pending--
 	if d.pending == 0 {
-		d.r.peer.fence.withheld -= d.bytes
-		d.r.withheld = false
-		d.r.EndBatch()
-		d.r.leave()
+		d.release()
 	}
+}
+
+// release forwards the messages and completes the end of the link, unless that has been done.
+func (d *detachedLink) release() {
+	r := d.r
+	if !r.withheld {
+		return
+	}
+	r.peer.fence.withheld -= d.bytes
+	r.withheld = false
+	r.EndBatch()
+	r.leave()
+	withheldOf(r.Conn()).remove(d)
 }

@@ -47,11 +47,13 @@ type startupWaiter struct {
 // Over reports whether the state is StartupOver. A nil s is over.
 func (s *Startup) Over() bool { return s == nil || StartupState(s.state.Load()) == StartupOver }
 
-// Set changes the state, and ends the waits that the new state does not require. It must not be called after StartupOver.
+// Set changes the state, and ends the waits that the new state does not require. It does nothing after StartupOver.
 func (s *Startup) Set(state StartupState) {
 	var released []func()
 	s.mu.Lock()
-	s.state.Store(uint32(state))
+	if !s.Over() {
+		s.state.Store(uint32(state))
+	}
 	var kept []startupWaiter
 	for _, w := range s.waiters {
 		if state.holds(w.durable) {
@@ -65,6 +67,16 @@ func (s *Startup) Set(state StartupState) {
 	for _, done := range released {
 		done()
 	}
+}
+
+// HasWaiters reports whether some message waits. A nil s is allowed.
+func (s *Startup) HasWaiters() bool {
+	if s.Over() {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.waiters) > 0
 }
 
 // Await returns false if a message that is durable, or is not, need not wait now. Otherwise done is called when the wait has

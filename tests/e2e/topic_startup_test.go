@@ -297,3 +297,31 @@ func TestStartup_EdgeMessageWaitsAtInterior(t *testing.T) {
 		}))
 	}
 }
+
+// The publisher has left, and its router stops while the pre-settled message still waits.
+func TestStartup_StopPublishesWaitingMessages(t *testing.T) {
+	for name, start := range map[string]func(startupNet) *bubble.Router{
+		"edge":     func(n startupNet) *bubble.Router { return n.restart("E") },
+		"interior": func(n startupNet) *bubble.Router { return n.restart("B") },
+		"edge whose interior router expects neighbours": func(n startupNet) *bubble.Router {
+			interior := n.Add(startupOptions, "D")
+			edge := n.AddEdge(startupOptions, "F")
+			edge.Join(interior)
+			return edge
+		},
+	} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			n := newStartupNet(t)
+			in := logNumbers(n.session(n.Router("A")), "$share/s/t/a", plainReceiver)
+			r := start(n)
+			if r.ID == "F" {
+				in = logNumbers(n.session(n.Router("D")), "$share/s/t/a", plainReceiver)
+			}
+			earlyMessage{to: "t/a", durable: true, leaves: true}.send(n.filterNet, r)
+			r.Stop()
+			r.Ended()
+			wait(10)
+			in.want(t, "the worker", 1)
+		}))
+	}
+}

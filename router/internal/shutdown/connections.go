@@ -29,16 +29,17 @@ type lastDelivery struct {
 type survey struct {
 	leaving  []*activity     // all connections except inter-router connections
 	pending  expected        // the receivers that may still get messages from any sender
-	backlog  map[string]bool // keys of the addresses at which messages wait for credit, whose senders may have left
+	backlog  map[string]bool // keys of their sources at which messages wait for credit, whose senders may have left
 	routing  bool            // some client still has routed links
 	electing bool            // some receiver is still active or standby at a singleActive address
 	sending  bool            // some client may still send, or waits for outcomes
 	inMesh   bool            // another interior router is connected
+	withheld bool            // some messages to topics wait (withheld.go)
 	hasJobs  bool
 }
 
 func (s *shutdown) survey() *survey {
-	v := &survey{backlog: make(map[string]bool)}
+	v := &survey{backlog: make(map[string]bool), withheld: s.withholds()}
 	for _, c := range s.State.All() {
 		if s.parted[c.ID] {
 			continue
@@ -61,8 +62,17 @@ func (s *shutdown) survey() *survey {
 			v.leaving = append(v.leaving, a)
 		}
 	}
+	v.withheld = v.withheld || s.withholds() // a sender may have left in the meantime
+	v.pending.anywhere = v.pending.anywhere || v.withheld
+	v.sending = v.sending || v.withheld
+	sources := make(map[string]bool)
+	for _, c := range v.leaving {
+		for _, key := range c.sources {
+			sources[key] = true
+		}
+	}
 	s.State.Shared.Table.Active(func(a *forward.Address) {
-		if a.Measure().Waiting > 0 {
+		if sources[a.Key] && a.Measure().Waiting > 0 {
 			v.backlog[a.Key] = true
 		}
 	})
@@ -107,7 +117,7 @@ func (s *shutdown) partFinished() (done bool) {
 		}
 	}
 	switch {
-	case len(v.leaving) > 0:
+	case len(v.leaving) > 0, v.withheld:
 		return false
 	case !v.inMesh:
 		return !v.hasJobs || s.Isolate == nil // otherwise a neighbour may still connect

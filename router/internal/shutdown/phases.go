@@ -14,8 +14,12 @@ import (
 	"sluice/router/forward"
 )
 
-// pollInterval is the minimum time between two polls of the messages in flight.
-const pollInterval = 5 * time.Millisecond
+const (
+	// pollInterval is the minimum time between two polls of the messages in flight.
+	pollInterval = 5 * time.Millisecond
+	// minPolls is how many polls fit into the rest of a phase, at least, when the queues ask for a longer pause.
+	minPolls = 8
+)
 
 // A Router holds the state, settings and callbacks of the router that Run shuts down.
 type Router struct {
@@ -91,11 +95,12 @@ func (s *shutdown) drain() {
 		}
 		hasJobs = hasJobs || a.Control().UnfinishedJobs().Any
 	})
-	if !hasJobs && !s.Edge { // an interior router should not attract routes now, unless its jobs may need a new neighbour
+	if !hasJobs && !s.withholds() && !s.Edge { // an interior router should not attract routes now, unless its messages may need a new neighbour
 		s.isolate()
 	}
-	until(s.times.drain, func() bool {
+	s.until(s.times.drain, func() bool {
 		s.jobs.setNeighbours(s.Neighbours())
+		s.limitWithholding()
 		return s.partFinished()
 	})
 	s.hideSubscriptions(nil)
@@ -115,7 +120,7 @@ func (s *shutdown) withdraw() {
 	}
 	s.State.Network.Withdraw()
 	began := time.Now()
-	until(s.times.withdraw, func() bool {
+	s.until(s.times.withdraw, func() bool {
 		s.jobs.setNeighbours(s.Neighbours())
 		s.jobs.step(false) // the line must not be idle
 		if time.Since(began) < settling {
@@ -145,7 +150,7 @@ func (s *shutdown) handOver() {
 	}
 	began := time.Now()
 	busyAt := began // the jobs of a connection return only when it has ended
-	until(s.times.handOver, func() bool {
+	s.until(s.times.handOver, func() bool {
 		s.jobs.setNeighbours(s.Neighbours())
 		if time.Since(began) >= s.times.finalPatience() {
 			s.jobs.requeueStuck()
@@ -170,7 +175,7 @@ func (s *shutdown) disconnect() {
 	for _, c := range s.State.All() {
 		s.part(c)
 	}
-	until(s.times.disconnect, func() bool { return len(s.State.All()) == 0 })
+	s.until(s.times.disconnect, func() bool { return len(s.State.All()) == 0 })
 	for _, c := range s.State.All() {
 		c.Driver.Abort()
 	}
@@ -178,12 +183,12 @@ func (s *shutdown) disconnect() {
 
 // until calls step until it returns true or the time end is reached. It sleeps at least as long as each call took, so that
 // polling leaves half of the time to the connections that it waits for.
-func until(end time.Time, step func() bool) {
+func (s *shutdown) until(end time.Time, step func() bool) {
 	for {
 		start := time.Now()
 		if step() || !time.Now().Before(end) {
 			return
 		}
-		time.Sleep(max(pollInterval, time.Since(start)))
+		time.Sleep(max(pollInterval, time.Since(start), min(s.jobs.pause, time.Until(end)/minPolls)))
 	}
 }

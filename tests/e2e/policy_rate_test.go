@@ -134,7 +134,7 @@ func TestRateLimit_Holds(t *testing.T) {
 				b := newRateBed(t, perSecond)
 				wait(60) // which saves no more than one second's worth
 				out := b.session(b.r).MustSender(map[bool]string{false: "q"}[kind == "anonymous"], rawclient.SenderOptions{})
-				if got, want := out.Credit(), max(perSecond/10, 1); out.WaitCredit(1) != nil || max(got, out.Credit()) != want {
+				if got, want := out.Credit(), min(max(perSecond/2, 1), 250); out.WaitCredit(1) != nil || max(got, out.Credit()) != want {
 					t.Errorf("the first credit is %d, want %d", out.Credit(), want)
 				}
 				f := new(flood).on(out, kind == "pre-settled")
@@ -225,7 +225,7 @@ func TestRateLimit_RefundsUnusedCredit(t *testing.T) {
 			s.Drop()
 			for range 50 {
 				s := scripted(b.r.Connect("out"), "q")
-				if got := s.credit(); got != 10 {
+				if got := s.credit(); got != 50 {
 					t.Fatalf("a new link has credit for %d", got)
 				}
 				s.Drop()
@@ -235,19 +235,94 @@ func TestRateLimit_RefundsUnusedCredit(t *testing.T) {
 	}
 }
 
+// attachCrowd attaches n links on one connection. They send nothing.
+func (b *rateBed) attachCrowd(n uint32) *peer.Peer {
+	crowd := b.r.Connect("crowd")
+	for i := range n {
+		crowd.Write(peer.Sending(fmt.Sprint(i), i, "q"))
+	}
+	return crowd
+}
+
+// grants returns the credit that each link has been granted since the last call, by handle.
+func grants(p *peer.Peer) map[uint32]uint32 {
+	credit := make(map[uint32]uint32)
+	for _, f := range p.All("flow") {
+		var flow frames.Flow
+		f.Decode(&flow)
+		if flow.LinkCredit > 0 {
+			credit[flow.Handle] = flow.LinkCredit
+		}
+	}
+	return credit
+}
+
 // A link does not go on waiting behind links that have ended.
 func TestRateLimit_QueueShortens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newRateBed(t, 1)
-		crowd := b.r.Connect("crowd")
-		for i := range uint32(100) {
-			crowd.Write(peer.Sending(fmt.Sprint(i), i, "q"))
+		crowd := b.attachCrowd(50)
+		wait(1)
+		for i := range uint32(50) {
+			crowd.Write(peer.With(peer.Settled(i, i), peer.Text("m")))
 		}
 		crowd.WantAnything()
 		f := b.flood()
 		wantAbout(t, "behind the crowd", f.during(2), 0)
 		crowd.Drop()
-		wantAbout(t, "after it has left", f.during(20), 21)
+		wantAbout(t, "while the user pays for the crowd's messages", f.during(45), 0)
+		wait(3)
+		wantAbout(t, "afterwards", f.during(20), 20)
+	})
+}
+
+func TestRateLimit_IdleLinksHoldUpNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newRateBed(t, 10)
+		f := b.flood()
+		wait(2)
+		crowd := b.attachCrowd(200)
+		wantAbout(t, "a busy link", f.during(3), 30)
+		if got := len(grants(crowd)); got != 200 {
+			t.Errorf("%d of 200 idle links have credit", got)
+		}
+		wantAbout(t, "a later link, beside the busy one", b.flood().during(4), 20)
+	})
+}
+
+// New links get their first credit on loan, but only until that has put their user in debt.
+func TestRateLimit_NewLinksGainLittle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newRateBed(t, 20)
+		crowd, sent := b.attachCrowd(300), uint32(0)
+		used := make(map[uint32]bool)
+		for range 300 {
+			for handle := range grants(crowd) {
+				if !used[handle] {
+					used[handle] = true
+					crowd.Write(peer.With(peer.Settled(handle, sent), peer.Text("m")))
+					sent++
+				}
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+		if sent < 30 || sent > 90 {
+			t.Errorf("%d links have sent a message in 3 s, want 30 to 90", sent)
+		}
+	})
+}
+
+func TestRateLimit_IdleLinksSaveLittle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newRateBed(t, 64)
+		var got []int
+		for range 10 {
+			got = append(got, scripted(b.r.Connect("out"), "q").credit())
+			wait(1)
+		}
+		if want := []int{32, 16, 8, 4, 2, 1, 1, 1, 1, 1}; !slices.Equal(got, want) {
+			t.Errorf("the links have the credit %v, want %v", got, want)
+		}
 	})
 }
 

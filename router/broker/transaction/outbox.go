@@ -21,7 +21,7 @@ type message struct {
 	cost    int64  // memory that is charged for it
 	number  int    // position in its outbox, which keeps the order on a retry
 	reply   bool   // it is for a reply address
-	expires bool   // it has a ttl
+	expires bool   // it has a ttl or an absolute-expiry-time
 	to      string // the address of a message from an anonymous link; set when it is sent
 
 	receivers Receivers // nil unless the commit needs the address to have a receiver

@@ -63,7 +63,7 @@ type Envelope struct {
 	To, UserID  []byte
 	Annotations []byte // the section of message annotations
 
-	expires bool // it has a ttl
+	expires bool // it has a ttl or an absolute-expiry-time
 }
 
 // Plain takes the transactional work on the plain links of one connection: those that are not routed to a broker. It
@@ -247,14 +247,16 @@ func (m *message) envelope() (e Envelope, refusal *amqp.Error) {
 			return e, refusal
 		}
 	} else if env.Properties.Len() > 0 {
-		e.Annotations = env.MessageAnnotations.Of(b)
 		e.To, _, _ = messaging.PropertiesTo(env.Properties.Of(b))
 		e.UserID, _ = messaging.PropertiesUserID(env.Properties.Of(b))
+		expiry, _ := messaging.ScanExpiry(env.Properties.Of(b))
+		e.expires = expiry.At != 0
 	}
+	e.Annotations = env.MessageAnnotations.Of(b)
 	if err == nil && env.Header.Len() > 0 {
 		d := encoding.NewDecoder(env.Header.Of(b))
 		header, _ := messaging.DecodeHeader(&d)
-		e.expires = header.TTL > 0
+		e.expires = e.expires || header.TTL > 0
 	}
 	return e, nil
 }

@@ -1,0 +1,105 @@
+package links
+
+import (
+	"math"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/clock"
+	"sluice/amqp/messaging"
+	"sluice/buffers"
+)
+
+// This file applies the absolute-expiry-time of a message that has no ttl. The first router turns it into a Deadline, as
+// messaging.Expiry.Lifetime says. It sends the remaining time to the next router as a ttl in the header, which is no part of the bare
+// message. So the time does not start anew at each hop, no two routers' clocks have to agree, and routers that know only the ttl
+// obey it too.
+
+const (
+	// maxLifetime, in milliseconds, is the lifetime from which a message counts as never expiring. It keeps a Deadline from overflowing.
+	maxLifetime = 100 * 365 * 24 * 3600 * 1000
+	// longExpired is the Deadline of a message that has expired before its arrival.
+	longExpired = 1
+)
+
+// heedExpiry sets the Deadline of a message whose envelope has been opened. The argument more says that the message is incomplete.
+// It returns an error if the expiry time of a client's message lies beyond the bytes that routers look at.
+func (d *Delivery) heedExpiry(more bool) *amqp.Error {
+	if d.header.TTL > 0 || d.format != 0 {
+		return nil
+	}
+	expiry, complete := d.scanExpiry()
+	limit := d.from.peer.envelope()
+	if !complete && (more || d.Size() > int64(limit)) && !d.from.peer.Router {
+		return amqp.Errorf(amqp.CondDecodeError, "the message may have an absolute-expiry-time, but its properties end after its first %d bytes; "+
+			"shorten them, or set a ttl", limit)
+	}
+	if expiry.At == 0 {
+		return nil
+	}
+	switch lifetime := expiry.Lifetime(clock.Time(d.Arrived).UnixMilli()); {
+	case lifetime <= 0:
+		d.Deadline = longExpired
+	case lifetime < maxLifetime:
+		d.Deadline = d.Arrived + lifetime*int64(time.Millisecond)
+	}
+	return nil
+}
+
+// scanExpiry is messaging.ScanExpiry for a single message. It copies the envelope only if that spans several frames.
+func (d *Delivery) scanExpiry() (expiry messaging.Expiry, complete bool) {
+	bare := d.notes.section.to
+	first, whole := d.Content.Whole()
+	if !whole {
+		first, _ = d.Content.Next(new(buffers.Cursor), d.from.peer.envelope())
+	}
+	expiry, complete = messaging.ScanExpiry(first.Bytes()[min(bare, first.Len()):])
+	if complete || whole {
+		return expiry, complete
+	}
+	head := d.head()
+	return messaging.ScanExpiry(head[min(bare, len(head)):])
+}
+
+// sharesDeadline reports whether a message can join the run d as far as its expiry is concerned. The arguments are the bare parts of
+// the run's first message and of the new one, which have the same header. The new one must begin with a short descriptor.
+func (d *Delivery) sharesDeadline(first, next []byte) bool {
+	if d.Deadline == 0 && !mayExpire(next) {
+		return true
+	}
+	return d.header.TTL > 0 || d.sameLifetime(first, next)
+}
+
+// mayExpire reports false for most bare messages without an absolute-expiry-time, and never for one that has it. Its argument begins
+// with a short descriptor.
+func mayExpire(bare []byte) bool {
+	const list8, fieldsBefore = 0xc0, 8
+	return len(bare) > 5 && messaging.Section(bare[2]) == messaging.SectionProperties && (bare[3] != list8 || bare[5] > fieldsBefore)
+}
+
+func (d *Delivery) sameLifetime(first, next []byte) bool {
+	b, _ := messaging.ScanExpiry(next)
+	if b.At == 0 {
+		return d.Deadline == 0
+	}
+	a, _ := messaging.ScanExpiry(first)
+	return a.At != 0 && (a.Created > 0) == (b.Created > 0) && a.Lifetime(0) == b.Lifetime(0)
+}
+
+// ttlFor returns the ttl that the message has when it is sent to p now, or 0 for none.
+func (d *Delivery) ttlFor(p *Peer, now int64) uint32 {
+	const ms = int64(time.Millisecond)
+	var left int64
+	switch {
+	case d.header.TTL > 0:
+		left = int64(d.header.TTL) - max((now-d.Arrived)/ms, 0)
+	case d.Deadline != 0 && p.Router:
+		left = (d.Deadline - now + ms - 1) / ms
+	default:
+		return 0
+	}
+	if left > math.MaxUint32 { // the next router reads the expiry time itself
+		return 0
+	}
+	return uint32(max(left, 1)) // 0 would mean for ever
+}

@@ -18,13 +18,17 @@ const (
 	keyDeliveryDelay  = keyDeliveryPrefix + "delay"
 )
 
+// maxMillis is far in the future, and fits into an int64.
+const maxMillis = 1 << 62
+
 // Scheduled reports whether the message, or any message of a run (a batch), asks for a delay or for a delivery time in the
 // future. It is called before d is forwarded.
 func (d *Delivery) Scheduled() bool {
+	return (d.notes.items > 0 || d.varies) && d.format == 0 && d.hasSchedule()
+}
+
+func (d *Delivery) hasSchedule() bool {
 	section := d.notes.section
-	if d.format != 0 {
-		return false
-	}
 	if d.n == 1 || !d.varies {
 		return ScheduledIn(section.of(d.beginning(section.to)))
 	}
@@ -50,12 +54,17 @@ func ScheduledIn(section []byte) bool {
 	return millisIn(entries, keyDeliveryDelay) > 0 || millisIn(entries, keyDeliveryTime) > time.Now().UnixMilli()
 }
 
-// millisIn returns the integer or timestamp under key in the encoded map entries, or 0 if there is none.
+// millisIn returns the number or timestamp under key in the encoded map entries, or 0 if there is none.
 func millisIn(entries []byte, key string) int64 {
 	dec, _ := encoding.Lookup(entries, key)
 	v, _ := dec.Any()
-	if t, ok := v.(encoding.Timestamp); ok {
-		return int64(t)
+	switch v := v.(type) {
+	case encoding.Timestamp:
+		return int64(v)
+	case float32:
+		return int64(min(v, maxMillis))
+	case float64:
+		return int64(min(v, maxMillis))
 	}
 	n, _ := encoding.Integer(v)
 	return n

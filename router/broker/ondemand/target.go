@@ -146,7 +146,7 @@ func (t *target) staysPlain() bool {
 func (t *target) forward(from *forwarder, batch []*links.Delivery) {
 	batch = from.discardVoid(batch)
 	if !t.brokerDelays {
-		batch = from.rejectScheduled(batch)
+		batch = from.rejectUnpromised(batch)
 	}
 	for _, d := range batch {
 		d.Deadline = 0 // the broker decides what becomes of an expired message

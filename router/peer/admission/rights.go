@@ -14,6 +14,7 @@ import (
 	"sluice/router/access"
 	"sluice/router/address"
 	"sluice/router/address/subscription"
+	"sluice/router/broker/ondemand"
 	"sluice/router/forward/leftover"
 )
 
@@ -60,6 +61,9 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 		if g.of.Local {
 			g.reportLocal(r, batch)
 		}
+	}
+	if !ondemand.ChecksDelays(g.next) {
+		batch = ondemand.RejectEarly(g.of.router.Routes, &g.of.router.Table.Past, r, batch)
 	}
 	if len(batch) > 0 {
 		g.next.Forward(r, batch)

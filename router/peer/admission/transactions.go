@@ -149,7 +149,10 @@ func (t *transactions) CheckSend(link links.Info, m transaction.Envelope, local 
 	if t.client.router.Routes.IsWaypoint(to, link.Capabilities) {
 		return false, t.errAtBroker(to, local)
 	}
-	return address.IsReply(to), nil
+	if !t.client.peer.Broker {
+		refusal = t.client.onDemand.CheckDelay(t.client.router.Routes, link, to, m.Annotations)
+	}
+	return address.IsReply(to), refusal
 }
 
 // checkTo checks the to address of an anonymous message, and returns its full name, which includes the tenant's prefix.
@@ -166,9 +169,6 @@ func (t *transactions) checkTo(m transaction.Envelope, local bool) (to string, r
 	}
 	if routed, _ := t.client.router.Routes.Lookup(to, true); routed || t.client.router.Routes.IsWaypoint(to, nil) {
 		return "", t.errAtBroker(to, local)
-	}
-	if refusal = t.client.onDemand.CheckDelay(m.Annotations); refusal != nil {
-		return "", refusal
 	}
 	a, refusal := t.of.lookup()([]byte(to), address.PhaseDefault)
 	if refusal == nil && !mayReceive(a) && !address.IsReply(to) && !t.publishes(m, to) {

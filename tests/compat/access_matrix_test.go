@@ -175,9 +175,9 @@ func wantNode(c *cell) string {
 	return provided(c.v.release == nil || lists(c.who.sources, c.fullName()), wantFullName(c))
 }
 
-// The edge router of a tenant vhost has the ID of its user. After 0.8, so has one whose sources are limited.
+// The edge router of a tenant vhost has the ID of its user. So has one whose sources are limited.
 func wantEdgeID(c *cell) string {
-	anyID := c.tenant() == "" && (c.v.release != nil || c.who.sources == "*")
+	anyID := c.tenant() == "" && c.who.sources == "*"
 	return provided(c.object == ownAddress || anyID, c.fullName())
 }
 

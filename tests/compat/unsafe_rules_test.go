@@ -2,13 +2,14 @@ package compat
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"sluice/tests/harness"
 )
 
-// A site starts with a mesh configuration that the release has applied, even if this version would refuse it. The site reports
+// A site starts with a mesh configuration that release 0.8 has applied, even if this version would refuse it. The site reports
 // the mistake, and the next apply demands a correction.
 func TestSiteStartsWithUnsafeRulesOfTheRelease(t *testing.T) {
 	const (
@@ -21,7 +22,9 @@ vhost:
 - {hostname: beta, tenant: true, groups: {%s: {remoteHosts: "*"}}}
 `
 	)
-	withPrevious(t, func(t *testing.T, old, current version) {
+	withPrevious(t, func(t *testing.T, _, current version) {
+		// Later releases refuse to apply these rules.
+		old := releases[slices.IndexFunc(releases, func(r *release) bool { return r.number == "0.8" })].version(t)
 		for _, c := range []struct {
 			command                                    version // which applies the rules at the release's router
 			problem, local, unsafe, refusal, corrected string

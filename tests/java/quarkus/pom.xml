@@ -8,7 +8,7 @@
   <description>The Quarkus application of TestApplications. Quarkus generates code, so Maven builds it.</description>
 
   <properties>
-    <quarkus.version>3.33.2</quarkus.version>
+    <quarkus.version>3.34.2</quarkus.version>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
@@ -36,11 +36,11 @@
     <plugins>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
-        <version>3.3.1</version>
+        <version>3.5.0</version>
       </plugin>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.0</version>
+        <version>3.16.0</version>
       </plugin>
       <plugin>
         <groupId>io.quarkus</groupId>

@@ -63,6 +63,7 @@ public final class Artemis {
     }
 
     /** Makes the broker, once started, connect to a router's listener and serve a queue as its peer. */
+    @SuppressWarnings("deprecation") // Artemis has deprecated peer connections, but deployments still use them
     public void peer(String router, String queue) throws Exception {
         var connection = new AMQPBrokerConnectConfiguration("router", "tcp://" + router);
         connection.setRetryInterval(100).setReconnectAttempts(-1);

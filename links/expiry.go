@@ -61,28 +61,25 @@ func (d *Delivery) scanExpiry() (expiry messaging.Expiry, complete bool) {
 	return messaging.ScanExpiry(head[min(bare, len(head)):])
 }
 
-// sharesDeadline reports whether a message can join the run d as far as its expiry is concerned. The arguments are the bare parts of
-// the run's first message and of the new one, which have the same header. The new one must begin with a short descriptor.
-func (d *Delivery) sharesDeadline(first, next []byte) bool {
-	if d.Deadline == 0 && !mayExpire(next) {
+// neitherExpires is the common case of sharesDeadline, and small enough to be inlined. It reports false if the run d has a Deadline, or
+// if the bare message, which begins with a short descriptor, has enough properties to have an absolute-expiry-time.
+func (d *Delivery) neitherExpires(bare []byte) bool {
+	const list8, fieldsBefore = 0xc0, 8
+	mayExpire := len(bare) > 5 && messaging.Section(bare[2]) == messaging.SectionProperties && (bare[3] != list8 || bare[5] > fieldsBefore)
+	return d.Deadline == 0 && !mayExpire
+}
+
+// sharesDeadline reports whether a message can join the run d as far as its expiry is concerned. The arguments are the run's first
+// message, and the bare part of the new one. Both messages have the same header.
+func (d *Delivery) sharesDeadline(first, bare []byte) bool {
+	if d.header.TTL > 0 || d.format != 0 {
 		return true
 	}
-	return d.header.TTL > 0 || d.sameLifetime(first, next)
-}
-
-// mayExpire reports false for most bare messages without an absolute-expiry-time, and never for one that has it. Its argument begins
-// with a short descriptor.
-func mayExpire(bare []byte) bool {
-	const list8, fieldsBefore = 0xc0, 8
-	return len(bare) > 5 && messaging.Section(bare[2]) == messaging.SectionProperties && (bare[3] != list8 || bare[5] > fieldsBefore)
-}
-
-func (d *Delivery) sameLifetime(first, next []byte) bool {
-	b, _ := messaging.ScanExpiry(next)
+	b, _ := messaging.ScanExpiry(bare)
 	if b.At == 0 {
 		return d.Deadline == 0
 	}
-	a, _ := messaging.ScanExpiry(first)
+	a, _ := messaging.ScanExpiry(first[d.notes.section.to:])
 	return a.At != 0 && (a.Created > 0) == (b.Created > 0) && a.Lifetime(0) == b.Lifetime(0)
 }
 

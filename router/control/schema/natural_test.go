@@ -7,7 +7,7 @@ import (
 )
 
 func TestNaturalOrder(t *testing.T) {
-	sorted := []string{"", "1", "a", "a1", "a1b", "a1c", "a2", "a9", "a010", "a11", "b"}
+	sorted := []string{"", "0.9.0", "0.9.0+20270108171022.8b544d9f3ef2", "0.10.0", "1", "a", "a1", "a1b", "a1c", "a2", "a9", "a010", "a11", "b"}
 	for i, a := range sorted {
 		for j, b := range sorted {
 			if got := CompareNatural(a, b); got != cmp.Compare(i, j) {

@@ -80,9 +80,12 @@ func (c *Copy) deferParting(p *transport.Disposition) {
 	list.pending = append(list.pending, parting{c, p.ID, p.N, released})
 }
 
+// waits reports whether the link's fate is still open. A connection that ends finishes its batch first, and only then ends its links.
+func (list *partings) waits() bool { return list.timer.Running() || list.link.conn.Ended() }
+
 // EndBatch implements transport.Batcher.
 func (list *partings) EndBatch() {
-	if !list.timer.Running() {
+	if list.link.gone || !list.waits() {
 		list.apply()
 	}
 }
@@ -93,9 +96,9 @@ func (list *partings) expire() {
 	list.apply()
 }
 
-// cancelWait ends firstPartingWait because the link has ended. list may be nil.
+// cancelWait stops waiting because the link has ended. list may be nil.
 func (list *partings) cancelWait() {
-	if list != nil && list.timer.Running() {
+	if list != nil && list.waits() {
 		list.timer.Stop()
 		list.apply()
 	}

@@ -67,17 +67,19 @@ func TestNoOutcome_KeepsAnEarlierOutcome(t *testing.T) {
 	})
 }
 
+// workerEndings are the frames with which a worker leaves.
+var workerEndings = map[string]Frame{
+	"close link":  {Body: &frames.Detach{Closed: true}},
+	"detach link": {Body: &frames.Detach{}},
+	"end session": {Body: &frames.End{}},
+	"close":       {Body: &frames.Close{}},
+}
+
 // Proton settles its prefetched messages without an outcome when a link is freed, and then ends the link, session or connection.
 func TestNoOutcome_FromAWorkerThatLeaves(t *testing.T) {
-	endings := map[string]Frame{
-		"close link":  {Body: &frames.Detach{Closed: true}},
-		"detach link": {Body: &frames.Detach{}},
-		"end session": {Body: &frames.End{}},
-		"close":       {Body: &frames.Close{}},
-	}
 	sections := map[string]config.Address{"plain": {}, "work queue": {WorkQueue: true}, "queued": {WorkQueue: true, AcceptWhen: "queued"}}
 	for kind, section := range sections {
-		for name, ending := range endings {
+		for name, ending := range workerEndings {
 			for _, pause := range []time.Duration{0, 200 * time.Millisecond} {
 				t.Run(fmt.Sprint(kind, "/", name, "/", pause), func(t *testing.T) {
 					ways(t, bubble.Options{Addresses: []config.Address{section}}, func(n *network, from, to *bubble.Router) {
@@ -105,27 +107,31 @@ func TestNoOutcome_FromAWorkerThatLeaves(t *testing.T) {
 
 // A worker that has stayed after such a settlement is not slowed down, but is still not believed if it leaves in the same read.
 func TestNoOutcome_LaterSettlementsWaitOnlyForTheirRead(t *testing.T) {
-	ways(t, bubble.Options{Addresses: []config.Address{{WorkQueue: true}}}, func(n *network, from, to *bubble.Router) {
-		first := to.Receiver("first", "q", 10)
-		out := publishOn(from.Connect("out"), "q")
-		out.send(false, addressedTo("q", "q", "q")...)
-		n.Soon()
-		first.Write(Settle(0, messaging.DeliveryState{}))
-		time.Sleep(200 * time.Millisecond)
-		wantFrames(out.Peer, "disposition", 0)
-		time.Sleep(100 * time.Millisecond)
-		out.Until("", "disposition first=0 settled state=accepted")
-		first.Write(Settle(1, messaging.DeliveryState{}))
-		time.Sleep(50 * time.Millisecond)
-		out.Until("", "disposition first=1 settled state=accepted")
-		first.Write(Settle(2, messaging.DeliveryState{}), &frames.Detach{Closed: true})
-		second := to.Connect("second")
-		second.Write(Receiving("second", 0, "q"), Flow(0, 0, 10))
-		wait(2)
-		wantFrames(second, "transfer", 1)
-		second.Write(Settle(0, messaging.Accepted))
-		wait(1)
-	})
+	for name, ending := range workerEndings {
+		t.Run(name, func(t *testing.T) {
+			ways(t, bubble.Options{Addresses: []config.Address{{WorkQueue: true}}}, func(n *network, from, to *bubble.Router) {
+				first := to.Receiver("first", "q", 10)
+				out := publishOn(from.Connect("out"), "q")
+				out.send(false, addressedTo("q", "q", "q")...)
+				n.Soon()
+				first.Write(Settle(0, messaging.DeliveryState{}))
+				time.Sleep(200 * time.Millisecond)
+				wantFrames(out.Peer, "disposition", 0)
+				time.Sleep(100 * time.Millisecond)
+				out.Until("", "disposition first=0 settled state=accepted")
+				first.Write(Settle(1, messaging.DeliveryState{}))
+				time.Sleep(50 * time.Millisecond)
+				out.Until("", "disposition first=1 settled state=accepted")
+				first.Write(Settle(2, messaging.DeliveryState{}), ending)
+				second := to.Connect("second")
+				second.Write(Receiving("second", 0, "q"), Flow(0, 0, 10))
+				wait(2)
+				wantFrames(second, "transfer", 1)
+				second.Write(Settle(0, messaging.Accepted))
+				wait(1)
+			})
+		})
+	}
 }
 
 // The router may count a message that is left unsettled as failed, so it must not confirm the default outcome released.

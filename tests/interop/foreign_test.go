@@ -19,6 +19,15 @@ func TestProton(t *testing.T) { foreign(t, proton(t)) }
 //ci:clients
 func TestRhea(t *testing.T) { foreign(t, rhea(t)) }
 
+// The jobs that a Proton worker has prefetched go to the next worker when it closes and frees its link.
+//
+//ci:clients
+func TestProtonFreesItsLink(t *testing.T) {
+	python := proton(t)
+	b := harness.Start(t, harness.Listeners("", "address {\n prefix: jobs\n workQueue: yes\n}\n"))
+	play(t, python, "freed_link", b.URL())
+}
+
 func foreign(t *testing.T, command []string) {
 	s := newSecrets(t)
 	b := harness.Start(t, s.config())

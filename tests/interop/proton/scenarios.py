@@ -563,6 +563,25 @@ def subscriptions(url, options):
     conn.close()
 
 
+def freed_link(url, options):
+    """A worker finishes the first of five jobs, and closes and frees its link. Proton then settles the others without an outcome."""
+    conn = BlockingConnection(url, timeout=TIMEOUT)
+    first = conn.create_receiver("jobs", name="first", credit=10)
+    sender = conn.create_sender("jobs")
+    jobs = [sender.link.send(Message(body=n)) for n in range(5)]
+    conn.wait(lambda: first.fetcher.has_message == len(jobs))
+    check("finished job", first.receive().body, 0)
+    first.accept()
+    first.link.close()
+    first.link.free()
+
+    second = conn.create_receiver("jobs", name="second", credit=10)
+    conn.wait(lambda: second.fetcher.has_message == 4 or all(job.settled for job in jobs))
+    check("unprocessed jobs with an outcome", [n for n in range(1, 5) if jobs[n].settled], [])
+    check("jobs of the next worker", sorted(second.receive().body for _ in range(4)), [1, 2, 3, 4])
+    conn.close()
+
+
 def worker(url, options):
     """A line of input with a source starts a worker that prints each message, and the next line stops it."""
     while source := sys.stdin.readline().strip():

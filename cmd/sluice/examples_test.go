@@ -10,14 +10,18 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"sluice/cmd/internal/client"
 	"sluice/cmd/internal/command"
+	"sluice/cmd/internal/command/commandtest"
 	"sluice/tests/harness/home"
 )
 
 // Each example in a command's help succeeds, or gets as far as connecting.
 func TestExamplesOfEveryCommand(t *testing.T) {
+	commandtest.StartSignalHandling()
 	root := exampleFiles(t)
 	for name, c := range allCommands(newApp(io.Discard, io.Discard)) {
 		t.Run(name, func(t *testing.T) {
@@ -29,9 +33,20 @@ func TestExamplesOfEveryCommand(t *testing.T) {
 						continue
 					}
 					found++
-					if err := runExample(t, root, words); err != nil {
-						t.Errorf("%s: %v", strings.TrimSpace(line), err)
+					check := func(t *testing.T) {
+						if err := runExample(t, root, words); err != nil {
+							t.Errorf("%s: %v", strings.TrimSpace(line), err)
+						}
 					}
+					if words[1] != "mesh" {
+						check(t)
+						continue
+					}
+					now := time.Now()
+					synctest.Test(t, func(t *testing.T) { // it may wait for the site's router
+						time.Sleep(time.Until(now))
+						check(t)
+					})
 				}
 			}
 			if found == 0 {

@@ -318,8 +318,12 @@ func TestStartup_StopPublishesWaitingMessages(t *testing.T) {
 				in = logNumbers(n.session(n.Router("D")), "$share/s/t/a", plainReceiver)
 			}
 			earlyMessage{to: "t/a", durable: true, leaves: true}.send(n.filterNet, r)
+			began := time.Now()
 			r.Stop()
 			r.Ended()
+			if took := time.Since(began); took > 5*time.Second {
+				t.Errorf("the stop took %v, which leaves too little time for a backlog", took)
+			}
 			wait(10)
 			in.want(t, "the worker", 1)
 		}))

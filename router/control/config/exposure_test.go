@@ -111,7 +111,6 @@ func TestUnsafeAccessRulesAtASite(t *testing.T) {
 		{local: tokens, mesh: on + twoTenants, problem: shared, tolerated: true},
 		{local: tokens + fmt.Sprintf(tenant, "a"), mesh: on + fmt.Sprintf(tenant, "b"), problem: shared, tolerated: true},
 		{local: tokens + twoTenants, mesh: on, problem: shared},
-		{local: tokens + strings.Replace(twoTenants, "staff", "/staff", 1), mesh: on, problem: shared},
 		{mesh: on + "vhost: {hostname: a, groups: {g: {sources: 'SCHEME/a/*'}}}", problem: "allows all that", tolerated: true},
 		{mesh: "policy: {enableVhostPolicy: yes, enableVhostNamePatterns: yes}\nvhost: {hostname: WILDCARD.a, tenant: yes}", problem: "a vhost is one tenant", tolerated: true},
 		{local: oneLogin, mesh: on + vhost, problem: "can join the mesh as routers", tolerated: true},

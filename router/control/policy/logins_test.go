@@ -38,16 +38,18 @@ func TestWhoMayNameOtherUsersWithoutAPolicy(t *testing.T) {
 
 func TestGroupsAsPaths(t *testing.T) {
 	var groups []config.Group
-	for _, name := range []string{"readers", "writers", "/writers", "sales/readers", "$operators"} {
+	for _, name := range []string{"readers", "writers", "/writers", "sales/readers", "$operators", "staff"} {
 		groups = append(groups, config.Group{Name: name, RemoteHosts: []string{"*"}})
 	}
 	groups = append(groups, config.Group{Name: "listed", Users: []string{"bob"}, RemoteHosts: []string{"*"}},
 		config.Group{Name: "others", Users: []string{"*"}, RemoteHosts: []string{"*"}})
-	rules, err := NewRules(config.Policy{Enabled: true}, []config.Vhost{{Hostname: "v", Groups: groups}})
+	other := config.Vhost{Hostname: "w", Groups: []config.Group{{Name: "/staff", RemoteHosts: []string{"*"}}}}
+	rules, err := NewRules(config.Policy{Enabled: true}, []config.Vhost{{Hostname: "v", Groups: groups}, other})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for claim, want := range map[string]string{
+		"staff": "staff", "/staff": "others",
 		"readers": "readers", "/readers": "readers", "writers": "writers", "/writers": "/writers",
 		"/sales/readers": "others", "//readers": "others", "/readers/": "others", "/": "others", "/$operators": "others", "/listed": "others",
 	} {

@@ -41,8 +41,12 @@ func (d *Delivery) TakeOver(to string, phase byte) {
 // OnCredit tells whether this router has given credit for the message.
 func (d *Delivery) OnCredit() bool { return d.onCredit }
 
-// Before tells whether the message has arrived before o.
+// Before tells whether the message has arrived before o. Jobs that stopping routers have left here are older than others, and in the order
+// of their ranks.
 func (d *Delivery) Before(o *Delivery) bool {
+	if own, other := d.Job().Rank(), o.Job().Rank(); own != other {
+		return own < other
+	}
 	if d.Arrived != o.Arrived {
 		return d.Arrived < o.Arrived
 	}

@@ -13,9 +13,10 @@ import (
 // This file keeps the order of a queue with singleActive or messageGroups through a planned stop (package precedence). It is the part of a
 // succession in which the jobs that go first wait at another router.
 //
-// The jobs that this router has taken over are its "backlog", and so are all its own jobs while it stops. The router claims precedence for
-// them, and later jobs of its own clients follow them in the same queue. While another router has a claim, the jobs of the claimed groups
-// wait in a line that no destination sees. Jobs that other routers have sent here never wait, because they have had their turn there.
+// The jobs that this router has taken over are its "backlog", and so are all its own jobs while it stops. Each has a rank, and the router
+// claims precedence for them. Later jobs of its own clients have no rank, and follow the backlog in the same queue. While another router
+// claims a lower rank for a job's group, the job waits in a line that no destination sees. Jobs that other routers have sent here for a
+// worker never wait, because they have had their turn there.
 //
 // Everything here runs under the lock of the address.
 
@@ -28,10 +29,12 @@ type claims struct {
 	own     precedence.Claim
 	movedAt int64 // when the backlog last had a job in the queue, or with message groups, last finished a job or had no worker
 
-	line queue // the jobs that wait for other routers
-	// awaited and awaitedByBacklog are the groups whose later jobs, and whose jobs of the backlog, have to wait.
-	awaited, awaitedByBacklog precedence.Groups
-	// stalledSince is since when this router has had a worker while all awaited claims were stalled; 0 if that is not so.
+	stopRank int64 // the rank of the router's own jobs; 0 until it stops
+	offers   int64 // how often it has offered jobs to a neighbour
+
+	line    queue              // the jobs that wait for other routers
+	awaited []precedence.Claim // the claims for which they wait
+	// stalledSince is since when this router has had a worker while the claims of all others were stalled; 0 if that is not so.
 	stalledSince int64
 	waived       bool // see Control.WaivePrecedence
 }
@@ -44,7 +47,9 @@ func (a lockedAddress) register() *precedence.Register {
 	return nil
 }
 
-func (a lockedAddress) keepsOrder() bool { return a.WorkQueue && (a.SingleActive || a.Groups) }
+func (a lockedAddress) keepsOrder() bool {
+	return (a.SingleActive || a.Groups) && a.WorkQueue && a.register() != nil
+}
 
 // claims returns the state of the address, or nil if it has none.
 func (a lockedAddress) claims() *claims {
@@ -54,10 +59,14 @@ func (a lockedAddress) claims() *claims {
 	return a.workers.succession.claims
 }
 
+// ensureClaims returns the state of an address that keeps its order, and ranks its jobs if the router has begun to stop.
 func (a lockedAddress) ensureClaims() *claims {
 	s := &a.ensureWorkers().succession
 	if s.claims == nil {
 		s.claims = &claims{line: queue{flags: queueLine}}
+	}
+	if s.claims.stopRank == 0 && a.hooks().Active.isStopping() {
+		s.claims.stopRank = a.register().NextRank(a.Key, now(nil))
 	}
 	return s.claims
 }
@@ -65,13 +74,20 @@ func (a lockedAddress) ensureClaims() *claims {
 // isLine reports whether q is the line of c, which may be nil.
 func (c *claims) isLine(q *queue) bool { return c != nil && q == &c.line }
 
-// isBacklog reports whether d belongs to this router's backlog.
-func (a lockedAddress) isBacklog(d *links.Delivery) bool {
-	return isTakenOver(d) || (a.hooks().Active.isStopping() && d.Job().IsOwn())
+// rankOf returns the rank of d, which is links.Unranked unless d belongs to the backlog.
+func (c *claims) rankOf(d *links.Delivery) int64 {
+	if c.stopRank != 0 && !d.From().Peer().Router {
+		return c.stopRank
+	}
+	return d.Job().Rank()
 }
 
-// isTakenOver reports whether a stopping router has left the job d to this one.
-func isTakenOver(d *links.Delivery) bool { return d.Job().IsHandedOver() || d.Job().IsInherited() }
+// rankOffer sets the rank for the router's own jobs in an offer. Each offer has a higher one, in case it goes to another neighbour.
+func (a lockedAddress) rankOffer(heir *links.Hop) {
+	c := a.ensureClaims()
+	c.offers++
+	heir.SetRank(c.stopRank+c.offers, c.stopRank)
+}
 
 // claimedGroups returns the groups that the unbound messages of d belong to.
 func (a lockedAddress) claimedGroups(d *links.Delivery) (groups precedence.Groups) {
@@ -84,20 +100,16 @@ func (a lockedAddress) claimedGroups(d *links.Delivery) (groups precedence.Group
 	return groups
 }
 
-// claimJob adds d, which this router takes over from a stopping one, to the backlog. The backlog is then as old as the
-// sender's. The claim covers all groups until the next sweep.
+// claimJob adds d, which this router takes over from a stopping one, to the backlog. The claim covers all groups until the next sweep.
 func (a lockedAddress) claimJob(d *links.Delivery) {
-	register := a.register()
-	if !a.keepsOrder() || register == nil || a.hooks().Beyond != nil {
+	if !a.keepsOrder() || a.hooks().Beyond != nil {
 		return
 	}
 	c := a.ensureClaims()
 	c.movedAt = now(nil)
-	claim := precedence.Claim{Groups: precedence.All, Rank: c.movedAt}
-	for _, earlier := range []precedence.Claim{c.own, register.Of(a.Key, d.From().Conn().Remote().ContainerID)} {
-		if earlier.Groups != 0 {
-			claim.Rank = min(claim.Rank, earlier.Rank)
-		}
+	claim := precedence.Claim{Groups: precedence.All, Rank: c.rankOf(d), Stopping: c.own.Stopping}
+	if c.own.Groups != 0 {
+		claim.Rank = min(claim.Rank, c.own.Rank)
 	}
 	a.setClaim(c, claim)
 }
@@ -112,14 +124,19 @@ func (a lockedAddress) setClaim(c *claims, claim precedence.Claim) {
 	}
 }
 
-// withdrawClaim ends the claim of an address that is about to lose its state.
+// withdrawClaim ends the claim of the address, if it has one.
 func (a lockedAddress) withdrawClaim() {
 	if c := a.claims(); c != nil {
 		a.setClaim(c, precedence.Claim{})
 	}
 }
 
-// claimOwnJobs is called when the router begins to stop. The jobs in the line may now be handed over, so they have to be in order.
+// mayClaimOwnJobs reports whether this is a stopping interior router with unfinished jobs that have to stay in order.
+func (a lockedAddress) mayClaimOwnJobs() bool {
+	return a.keepsOrder() && a.hooks().Active.isStopping() && a.hooks().Beyond == nil && a.hasUnfinished()
+}
+
+// claimOwnJobs is called when the router begins to stop. Its jobs then have a rank, and those in the line have to be in order for a handover.
 func (a lockedAddress) claimOwnJobs() {
 	a.sweepClaims(now(nil))
 	if c := a.claims(); c != nil {
@@ -130,84 +147,131 @@ func (a lockedAddress) claimOwnJobs() {
 
 // reviewOwnClaim brings the claim up to date with the backlog.
 func (a lockedAddress) reviewOwnClaim(now int64) {
-	stops := a.hooks().Active.isStopping()
-	c := a.claims()
-	if stops && a.keepsOrder() && a.hooks().Beyond == nil && a.register() != nil && a.hasUnfinished() {
-		c = a.ensureClaims()
-	} else if c == nil || c.own.Groups == 0 {
+	if c := a.claims(); !a.keepsOrder() || ((c == nil || c.own.Groups == 0) && !a.mayClaimOwnJobs()) {
+		a.withdrawClaim()
 		return
 	}
-	claim := precedence.Claim{Rank: c.own.Rank, Stopping: stops}
-	if c.own.Groups == 0 {
-		claim.Rank, c.movedAt = now, now
+	c := a.ensureClaims()
+	claim := precedence.Claim{Rank: links.Unranked, Stopping: c.stopRank != 0}
+	add := func(groups precedence.Groups, rank int64) {
+		if rank != links.Unranked && groups != 0 {
+			claim.Groups, claim.Rank = claim.Groups|groups, min(claim.Rank, rank)
+		}
 	}
-	if a.keepsOrder() {
-		claim.Groups, claim.Stalled = a.surveyBacklog(c, now)
+	hasWorker := a.surveyQueues(c, add)
+	switch {
+	case !a.SingleActive:
+		a.groups.surveyTurns(c.stopRank, add)
+		if len(a.dests.list) == 0 || c.own.Groups == 0 || c.line.count > 0 {
+			c.movedAt = now
+		}
+		claim.Stalled = len(a.dests.list) == 0 || now-c.movedAt >= maxClaimStall
+	case claim.Groups != 0:
+		c.movedAt, claim.Stalled = now, !hasWorker
+	}
+	// A stopping router keeps the lowest rank that it has claimed, since its worker's jobs may yet be taken back and handed over.
+	if a.SingleActive && (claim.Groups == 0 || claim.Stopping) && a.mayGetBacklogBack(c, now) {
+		if c.own.Groups != 0 {
+			add(precedence.All, c.own.Rank)
+		} else {
+			add(precedence.All, c.stopRank)
+		}
 	}
 	a.setClaim(c, claim)
 }
 
-// surveyBacklog returns the groups that have unfinished jobs in the backlog, and whether their claim is stalled.
-func (a lockedAddress) surveyBacklog(c *claims, now int64) (groups precedence.Groups, stalled bool) {
-	hasWorker := false
+// mayGetBacklogBack reports whether jobs of the backlog that are on their way to the single active worker may still come back. Unless the
+// router stops, that is assumed only for maxSuccession after the last one has left, because later jobs follow them.
+func (a lockedAddress) mayGetBacklogBack(c *claims, now int64) bool {
+	inFlight := slices.ContainsFunc(a.dests.list, func(dest *Destination) bool { return !dest.Cleared() })
+	return inFlight && (c.stopRank != 0 || now-c.movedAt < maxSuccession)
+}
+
+// surveyQueues calls add for enough of the backlog's queued jobs to find all their groups and their lowest rank. It reports whether some
+// of them could go to a worker.
+func (a lockedAddress) surveyQueues(c *claims, add func(precedence.Groups, int64)) (hasWorker bool) {
 	for q := range a.queues {
 		for d := range q.deliveries {
-			if !a.isBacklog(d) || q.round == links.RoundFinal {
+			rank := c.rankOf(d)
+			if rank == links.Unranked || q.round == links.RoundFinal {
 				continue
 			}
-			groups |= a.claimedGroups(d)
-			hasWorker = hasWorker || q.isLine() || !a.dests.nowhere(q)
-			if groups == precedence.All || (q.isLine() && !c.isLine(q)) {
+			add(a.claimedGroups(d), rank)
+			hasWorker = hasWorker || (len(a.dests.list) > 0 && (q.isLine() || !a.dests.nowhere(q)))
+			if !c.isLine(q) && (a.SingleActive || q.isLine()) { // the other jobs are of the same group, and rank no lower
 				break
 			}
 		}
 	}
-	if a.SingleActive {
-		if groups != 0 {
-			c.movedAt = now
-			return groups, !hasWorker || len(a.dests.list) == 0
+	return hasWorker
+}
+
+// surveyTurns calls add for the job that each group has out. The router's own jobs have the rank stopRank, unless that is 0.
+func (gs *groups) surveyTurns(stopRank int64, add func(precedence.Groups, int64)) {
+	for _, g := range gs.byHash {
+		if stopRank != 0 && !g.fromRouter {
+			add(precedence.GroupOf(g.id), stopRank)
+		} else {
+			add(precedence.GroupOf(g.id), g.rank)
 		}
-		// The last jobs are on their way to the worker, and may come back.
-		if now-c.movedAt < maxSuccession && slices.ContainsFunc(a.dests.list, func(dest *Destination) bool { return !dest.Cleared() }) {
-			return precedence.All, false
-		}
-		return 0, false
 	}
-	if len(a.dests.list) == 0 || c.awaitedByBacklog != 0 {
-		c.movedAt = now
-	}
-	groups |= a.groups.withBacklogOut(a.hooks().Active.isStopping())
-	return groups, len(a.dests.list) == 0 || now-c.movedAt >= maxClaimStall
 }
 
 // followClaims applies the claims of other routers. It moves jobs into the line or out of it, and reports whether it may have done so.
 // It is called before any job is given a destination.
 func (a lockedAddress) followClaims(by *transport.Conn) (changed bool) {
+	if a.claims() == nil && (!a.keepsOrder() || a.register().IsEmpty()) {
+		return false
+	}
+	awaited := a.claimsToAwait(now(by))
 	c := a.claims()
-	if c == nil && (!a.keepsOrder() || a.register().IsEmpty()) {
+	if c == nil || slices.Equal(awaited, c.awaited) {
 		return false
 	}
-	awaited, byBacklog := a.awaitedGroups(now(by))
-	c = a.claims()
-	if c == nil || (awaited == c.awaited && byBacklog == c.awaitedByBacklog) {
-		return false
+	isNew := func(claim precedence.Claim) bool {
+		return !slices.ContainsFunc(c.awaited, func(old precedence.Claim) bool { return old.Covers(claim) })
 	}
-	grows := awaited&^c.awaited != 0 || byBacklog&^c.awaitedByBacklog != 0
-	c.awaited, c.awaitedByBacklog = awaited, byBacklog
+	grows := slices.ContainsFunc(awaited, isNew)
+	c.awaited = awaited
 	a.sortIntoLine(c, grows, by)
 	return true
 }
 
-// sortIntoLine puts the jobs of the line in order, and lets those go that need not wait. If fromQueues is set, it also takes the jobs
-// that have to wait out of the other queues.
+// claimsToAwait returns the claims of other routers that apply now. A router that has a worker gives up the wait for stalled claims after
+// maxSuccession, because their jobs may never reach that worker. That does not apply while the router stops, since it then hides its
+// workers from the other routers.
+func (a lockedAddress) claimsToAwait(now int64) []precedence.Claim {
+	c := a.claims()
+	if !a.keepsOrder() || (c != nil && c.waived) {
+		return nil
+	}
+	others := a.register().Others(a.Key)
+	if c == nil && len(others) == 0 {
+		return nil
+	}
+	c = a.ensureClaims()
+	switch {
+	case !precedence.Sum(others).Stalled || len(a.dests.list) == 0 || c.stopRank != 0:
+		c.stalledSince = 0
+	case c.stalledSince == 0:
+		c.stalledSince = now
+	case now-c.stalledSince >= maxSuccession:
+		return nil
+	}
+	return others
+}
+
+// sortIntoLine lets the jobs go that need not wait any longer, in the order of their ranks. If fromQueues is set, it also takes the jobs
+// that have to wait out of the other queues. The line itself is sorted only while the router stops.
 func (a lockedAddress) sortIntoLine(c *claims, fromQueues bool, by *transport.Conn) {
 	var jobs []*links.Delivery
 	for q := range a.queues {
-		if !c.isLine(q) && (!fromQueues || q.round == links.RoundFinal) {
+		inLine := c.isLine(q)
+		if !inLine && (!fromQueues || q.round == links.RoundFinal) {
 			continue
 		}
 		q.entries.Remove(func(e *entry) bool {
-			if !c.isLine(q) && !a.awaitsClaim(e.d) {
+			if stays := a.awaitsClaim(e.d) == inLine; stays && (!inLine || c.stopRank == 0) {
 				return false
 			}
 			a.waits.left(q, e, a.remote)
@@ -215,7 +279,7 @@ func (a lockedAddress) sortIntoLine(c *claims, fromQueues bool, by *transport.Co
 			return true
 		})
 	}
-	sort.SliceStable(jobs, func(i, j int) bool { return goesFirst(jobs[i], jobs[j]) })
+	sort.SliceStable(jobs, func(i, j int) bool { return jobs[i].Before(jobs[j]) })
 	for _, d := range jobs {
 		if a.awaitsClaim(d) {
 			a.queueBehindClaim(d, by)
@@ -225,59 +289,19 @@ func (a lockedAddress) sortIntoLine(c *claims, fromQueues bool, by *transport.Co
 	}
 }
 
-// goesFirst orders the jobs that were taken over before the others, and each kind by arrival.
-func goesFirst(d, other *links.Delivery) bool {
-	if isTakenOver(d) != isTakenOver(other) {
-		return isTakenOver(d)
-	}
-	return d.Before(other)
-}
-
-// awaitedGroups returns the groups whose later jobs have to wait now, and those whose jobs of the backlog have to. A router that has a
-// worker gives up the wait for stalled claims after maxSuccession, because their jobs may never reach that worker. That does not
-// apply while the router stops, since it then hides its workers from the other routers.
-func (a lockedAddress) awaitedGroups(now int64) (later, backlog precedence.Groups) {
-	c := a.claims()
-	if !a.keepsOrder() || a.register() == nil || (c != nil && c.waived) {
-		return 0, 0
-	}
-	own := precedence.Claim{Rank: now}
-	if c != nil && c.own.Groups != 0 {
-		own = c.own
-	}
-	own.Stopping = a.hooks().Active.isStopping()
-	sum, backlog := a.register().Awaited(a.Key, own)
-	if c == nil && sum.Groups == 0 {
-		return 0, 0
-	}
-	c = a.ensureClaims()
-	switch {
-	case !sum.Stalled || len(a.dests.list) == 0 || own.Stopping:
-		c.stalledSince = 0
-	case c.stalledSince == 0:
-		c.stalledSince = now
-	case now-c.stalledSince >= maxSuccession:
-		return 0, 0
-	}
-	if own.Stopping {
-		return backlog, backlog
-	}
-	return sum.Groups, backlog
-}
-
 // awaitsClaim reports whether some unbound message of d has to wait for the backlog of another router.
 func (a lockedAddress) awaitsClaim(d *links.Delivery) bool {
-	c := a.claims()
-	job := d.Job()
-	switch {
-	case c == nil || c.awaited == 0:
+	c, job := a.claims(), d.Job()
+	if c == nil || len(c.awaited) == 0 {
 		return false
-	case !job.IsOwn() && !a.answersFor(d), job.IsInherited(), d.Ordered: // the job has had its turn
-		return false
-	case job.IsHandedOver():
-		return c.awaitedByBacklog&a.claimedGroups(d) != 0
 	}
-	return c.awaited&a.claimedGroups(d) != 0
+	if hasHadTurn := (!job.IsOwn() && !a.answersFor(d)) || job.IsInherited() || d.Ordered; hasHadTurn {
+		return false
+	}
+	groups, rank := a.claimedGroups(d), c.rankOf(d)
+	return slices.ContainsFunc(c.awaited, func(claim precedence.Claim) bool {
+		return claim.Groups&groups != 0 && claim.Precedes(rank, c.stopRank != 0)
+	})
 }
 
 // queueBehindClaim puts a single job that is in no queue into the line.
@@ -290,9 +314,14 @@ func (a lockedAddress) queueBehindClaim(d *links.Delivery, by *transport.Conn) {
 func (a lockedAddress) sweepClaims(now int64) {
 	a.reviewOwnClaim(now)
 	a.followClaims(nil)
-	if c := a.claims(); c != nil && c.own.Groups == 0 && c.awaited == 0 && c.stalledSince == 0 && !c.waived {
+	if c := a.claims(); c != nil && c.isOver() {
 		a.workers.succession.claims = nil
 	}
+}
+
+// isOver reports whether c holds nothing that is still needed.
+func (c *claims) isOver() bool {
+	return c.own.Groups == 0 && len(c.awaited) == 0 && c.stalledSince == 0 && c.stopRank == 0
 }
 
 // FollowClaims lets the jobs go whose wait for other routers has ended.
@@ -309,7 +338,7 @@ func (c Control) FollowClaims() {
 func (c Control) WaivePrecedence() {
 	a := c.a.lock()
 	defer a.unlock(nil)
-	if state := a.claims(); state != nil && !state.waived {
+	if state := a.claims(); state != nil && len(state.awaited) > 0 {
 		state.waived = true
 		a.rematch(nil)
 	}

@@ -44,6 +44,9 @@ func (s *Destination) backlog() Backlog {
 		for line := range a.groups.queues {
 			b.Waiting -= line.len()
 		}
+		if c := a.claims(); c != nil {
+			b.Waiting -= c.line.len()
+		}
 		for next = range a.queues {
 			break
 		}

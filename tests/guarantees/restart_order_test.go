@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/tests/harness/bubble"
 )
 
 // An orderedRestart restarts routers while a queue with singleActive or messageGroups has a backlog, and its producer goes on.
@@ -19,7 +20,10 @@ type orderedRestart struct {
 }
 
 func restartOrdered(t *testing.T, routers, queue, workerAt string, scenario func(*orderedRestart)) {
-	p := path{routers: strings.Split(strings.TrimSuffix(routers, "-"), "-"), ring: strings.HasSuffix(routers, "-"), configure: withRollingQueues}
+	p := path{routers: strings.Split(strings.TrimSuffix(routers, "-"), "-"), ring: strings.HasSuffix(routers, "-"), configure: func(o *bubble.Options) {
+		withRollingQueues(o)
+		o.MemoryLimit = 256 << 20 // for takeMemory
+	}}
 	executeWithoutLedger(t, cell{path: p, size: small, rtt: shortRTT}, func(r *run) {
 		o := &orderedRestart{run: r, queue: queue}
 		o.worker = &resident{router: workerAt, prefetch: 1, jobTime: time.Second}
@@ -67,7 +71,7 @@ func (o *orderedRestart) start(id string) {
 	}
 }
 
-// wantOrder checks that all jobs are done, and that each has first reached a worker after those before it.
+// wantOrder checks that all jobs are done, and that each was first finished after those before it.
 func (o *orderedRestart) wantOrder() {
 	o.Helper()
 	o.await(10*time.Minute, "all jobs", func() bool { return !slices.ContainsFunc(o.jobs, isUnfinished) })
@@ -75,6 +79,9 @@ func (o *orderedRestart) wantOrder() {
 	seen := make(map[*message]bool)
 	for _, w := range o.worker.workers {
 		for _, m := range w.received {
+			if !slices.ContainsFunc(m.verdicts, func(v verdict) bool { return v.by == w }) {
+				continue
+			}
 			line := ""
 			if o.queue == parcels {
 				line = m.group
@@ -132,6 +139,75 @@ func TestRestartOrder_RollingRestart(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Each stop leaves a further backlog, and later stops bring the backlogs together in any order.
+func TestRestartOrder_SeveralBacklogs(t *testing.T) {
+	for _, c := range []struct{ routers, stops string }{
+		{"A-B-C-D-", "B C A D"}, {"A-B-C-D-", "D B A C"}, {"E1-A-B-E2", "E1 E2 E1"}, {"E1-A-B-E2", "E1 E2 A"},
+	} {
+		for _, queue := range []string{entries, parcels} {
+			t.Run(fmt.Sprint(c.routers, "/", c.stops, "/", queue), func(t *testing.T) {
+				restartOrdered(t, c.routers, queue, "", func(o *orderedRestart) {
+					for id := range strings.FieldsSeq(c.stops) {
+						o.submit(id, 6)
+						o.stop(id)
+						o.start(id)
+						o.sleep(11 * time.Second)
+					}
+					o.worker.router, o.worker.prefetch = "B", 4
+					o.attachWorker()
+					o.sleep(1500 * time.Millisecond)
+					o.worker.workers[0].conn.abort() // its jobs must return to their places
+					o.attachWorker()
+					o.wantOrder()
+				})
+			})
+		}
+	}
+}
+
+// The backlog moves on to B, and the producer's router cannot reach it while A restarts.
+func TestRestartOrder_RouterInBetweenRestarts(t *testing.T) {
+	for _, first := range []string{"E", "C"} {
+		for _, queue := range []string{entries, parcels} {
+			t.Run(first+"/"+queue, func(t *testing.T) {
+				restartOrdered(t, first+"-A-B", queue, "", func(o *orderedRestart) {
+					o.submit(first, 40)
+					o.stop(first)
+					o.stop("A")
+					o.start("A")
+					o.worker.router = first
+					o.start(first)
+					o.sleep(11 * time.Second)
+					o.submit(first, 12)
+					o.stop("A")
+					o.sleep(2 * time.Second)
+					o.start("A")
+					o.wantOrder()
+				})
+			})
+		}
+	}
+}
+
+// The router that has the backlog is full, so only the worker can save the jobs of the router that stops next.
+func TestRestartOrder_RatherReorderedThanLost(t *testing.T) {
+	restartOrdered(t, "A-B", entries, "", func(o *orderedRestart) {
+		o.submit("A", 60)
+		o.stop("A")
+		o.worker.router = "A"
+		o.start("A")
+		o.sleep(11 * time.Second)
+		later := o.submit("A", 1)[0]
+		o.worker.workers[0].jobTime = 0
+		release := takeMemory(o.at("B").router)
+		o.stop("A")
+		release()
+		if isUnfinished(later) {
+			o.Error("the job is lost")
+		}
+	})
 }
 
 func TestRestartOrder_WorkerComesMuchLater(t *testing.T) {

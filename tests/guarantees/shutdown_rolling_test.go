@@ -76,8 +76,8 @@ type rollout struct {
 	groupWorkers []*resident // of the queue with message groups
 	passed       []*message  // see watchGroups
 
-	accepted  []*message // jobs that must be done or become dead letters
-	load      rollingLoad
+	accepted []*message // jobs that must be done or become dead letters
+	load     rollingLoad
 }
 
 func TestShutdown_RollingRestart(t *testing.T) {

@@ -1,6 +1,9 @@
 package network
 
-import "sluice/router/forward/precedence"
+import (
+	"sluice/router/forward/election"
+	"sluice/router/forward/precedence"
+)
 
 // Interior routers announce their claims of precedence like candidacies (package precedence).
 
@@ -32,8 +35,10 @@ func (n *Network) learnClaim(key, router string, on bool) bool {
 		return false
 	case on:
 		n.cfg.Table.Precedence.Set(address, router, claim)
+	case n.engine.BehindShutdown(router): // its backlog is out of reach only until the router in between has restarted
+		n.cfg.Table.Precedence.Withdraw(address, router, claim, election.RestartGrace)
 	default:
-		n.cfg.Table.Precedence.Withdraw(address, router, claim)
+		n.cfg.Table.Precedence.Withdraw(address, router, claim, precedence.Linger)
 	}
 	return true
 }

@@ -7,11 +7,12 @@ import (
 	"strconv"
 	"strings"
 
+	"sluice/links"
 	"sluice/router/wire"
 )
 
-// Groups is a set of message groups, with one bit for all the groups whose IDs have the same hash. A failing job therefore delays only a
-// small part of the other groups.
+// Groups is a set of message groups, with one bit for all the groups whose IDs have the same hash. A few failing jobs therefore delay
+// only a small part of the other groups, but a backlog with hundreds of groups claims them all.
 type Groups uint64
 
 // All also stands for the jobs of a queue with singleActive.
@@ -31,7 +32,7 @@ func GroupOf(id []byte) Groups {
 // A Claim says that a router has unfinished jobs which precede the later jobs of their groups. One without groups claims nothing.
 type Claim struct {
 	Groups Groups
-	// Rank is when the backlog was first claimed, by the clock of the router that did so. An older backlog goes before a newer one.
+	// Rank is the lowest rank of those jobs. That is about the time at which their first router began to stop (links.Job.Rank).
 	Rank int64
 	// Stopping says that the router is shutting down. Otherwise it has taken the jobs over.
 	Stopping bool
@@ -39,21 +40,30 @@ type Claim struct {
 	Stalled bool
 }
 
-// Precedes reports whether the jobs of the backlog with the claim own have to wait for those of c. Backlogs have the same rank while a
-// stopping router hands its jobs over. A stopping router does not wait for another one, since neither can take the jobs of the other.
-func (c Claim) Precedes(own Claim) bool {
-	if own.Stopping && c.Stopping {
+// Precedes reports whether jobs of the given rank have to wait for those of c, at a router that stops or does not. The ranks are equal
+// while a stopping router hands its jobs over. A stopping router does not wait for another one, since neither can take the other's jobs.
+func (c Claim) Precedes(rank int64, stops bool) bool {
+	if stops && c.Stopping {
 		return false
 	}
-	return c.Rank < own.Rank || (c.Rank == own.Rank && c.Stopping)
+	return c.Rank < rank || (c.Rank == rank && c.Stopping)
 }
 
-// plus returns the sum of two claims, which has no rank.
-func (c Claim) plus(other Claim) Claim {
-	if c.Groups == 0 {
-		c.Stopping, c.Stalled = true, true
+// Covers reports whether each job that waits for other also waits for c.
+func (c Claim) Covers(other Claim) bool {
+	return other.Groups&^c.Groups == 0 && c.Rank <= other.Rank && c.Stopping == other.Stopping
+}
+
+// Sum returns one claim that stands for all the given ones, and has the highest of their ranks.
+func Sum(claims []Claim) Claim {
+	if len(claims) == 0 {
+		return Claim{}
 	}
-	return Claim{Groups: c.Groups | other.Groups, Stopping: c.Stopping && other.Stopping, Stalled: c.Stalled && other.Stalled}
+	sum := claims[0]
+	for _, c := range claims[1:] {
+		sum = Claim{Groups: sum.Groups | c.Groups, Rank: max(sum.Rank, c.Rank), Stopping: sum.Stopping && c.Stopping, Stalled: sum.Stalled && c.Stalled}
+	}
+	return sum
 }
 
 const (
@@ -88,7 +98,7 @@ func ParseKey(key string) (address string, c Claim) {
 	rank, rankErr := strconv.ParseUint(rankText, 10, 63)
 	groups, groupsErr := strconv.ParseUint(groupsText, 16, 64)
 	flags, flagsErr := strconv.ParseUint(flagsText, 16, 64)
-	if rankErr != nil || groupsErr != nil || flagsErr != nil || address == "" {
+	if rankErr != nil || groupsErr != nil || flagsErr != nil || address == "" || rank > links.MaxRank {
 		return "", Claim{}
 	}
 	return address, Claim{Groups: Groups(groups), Rank: int64(rank), Stopping: flags&flagStopping != 0, Stalled: flags&flagStalled != 0}

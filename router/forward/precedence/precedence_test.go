@@ -19,18 +19,18 @@ func TestGroupOf(t *testing.T) {
 
 func TestPrecedes(t *testing.T) {
 	for name, c := range map[string]struct {
-		other, own Claim
-		want       bool
+		claim       Claim
+		stops, want bool
 	}{
-		"older":                           {Claim{Rank: 1}, Claim{Rank: 2}, true},
-		"newer":                           {Claim{Rank: 3, Stopping: true}, Claim{Rank: 2}, false},
-		"the router that hands over":      {Claim{Rank: 2, Stopping: true}, Claim{Rank: 2}, true},
-		"the router that takes over":      {Claim{Rank: 2}, Claim{Rank: 2, Stopping: true}, false},
-		"two that share a backlog":        {Claim{Rank: 2}, Claim{Rank: 2}, false},
-		"older, while this router stops":  {Claim{Rank: 1}, Claim{Rank: 2, Stopping: true}, true},
-		"older, while both routers stop ": {Claim{Rank: 1, Stopping: true}, Claim{Rank: 2, Stopping: true}, false},
+		"older":                          {Claim{Rank: 1}, false, true},
+		"newer":                          {Claim{Rank: 3, Stopping: true}, false, false},
+		"the router that hands over":     {Claim{Rank: 2, Stopping: true}, false, true},
+		"the router that takes over":     {Claim{Rank: 2}, true, false},
+		"two that share a backlog":       {Claim{Rank: 2}, false, false},
+		"older, while this router stops": {Claim{Rank: 1}, true, true},
+		"older, while both routers stop": {Claim{Rank: 1, Stopping: true}, true, false},
 	} {
-		if got := c.other.Precedes(c.own); got != c.want {
+		if got := c.claim.Precedes(2, c.stops); got != c.want {
 			t.Errorf("%s: Precedes = %t", name, got)
 		}
 	}
@@ -67,48 +67,63 @@ func TestRegister(t *testing.T) {
 		released := make(chan string, 10)
 		r := Register{Released: func(address string) { released <- address }}
 		var changed []string
-		want := func(when string, later Claim, beforeOwn Groups) {
+		want := func(when string, others ...Claim) {
 			t.Helper()
 			synctest.Wait()
-			if sum, before := r.Awaited("q", Claim{Rank: 2}); sum != later || before != beforeOwn {
-				t.Errorf("%s: Awaited = %+v, %b", when, sum, before)
+			if got := r.Others("q"); !slices.Equal(got, others) {
+				t.Errorf("%s: the other routers claim %+v", when, got)
 			}
 		}
 		r.SetJoining(true)
-		want("while joining", Claim{Groups: All}, 0)
+		want("while joining", Claim{Groups: All, Rank: 1<<63 - 2})
 		r.SetJoining(false)
 		if address := <-released; address != "" || !r.IsEmpty() {
 			t.Errorf("the end of joining released %q", address)
 		}
 
-		older := Claim{Groups: 0b011, Rank: 1, Stalled: true}
+		older, newer := Claim{Groups: 0b011, Rank: 1, Stalled: true}, Claim{Groups: 0b100, Rank: 3}
 		r.Set("q", "A", older)
 		r.Set("q", Self, Claim{Groups: 0b1000, Rank: 2})
-		want("with a stalled claim", Claim{Groups: 0b011, Stalled: true}, 0b011)
-		r.Set("q", "B", Claim{Groups: 0b100, Rank: 3})
-		want("with two claims", Claim{Groups: 0b111}, 0b011)
-		if sum := r.Sum("q"); sum != (Claim{Groups: 0b1111}) {
+		r.Set("q", "B", newer)
+		want("with two claims", older, newer)
+		if sum := r.Sum("q"); sum != (Claim{Groups: 0b1111, Rank: 3}) {
 			t.Errorf("the sum is %+v", sum)
 		}
+		if behind, ahead := r.NextRank("q", 2), r.NextRank("q", 9); behind != 4 || ahead != 9 {
+			t.Errorf("the next rank is %d by a slow clock, and %d by a fast one", behind, ahead)
+		}
 
-		r.Set("q", "A", Claim{Groups: 0b001, Rank: 1})
-		r.Withdraw("q", "A", older)
-		r.WithdrawAll("B")
+		rest := Claim{Groups: 0b001, Rank: 1}
+		r.Set("q", "A", rest)
+		r.Withdraw("q", "A", older, Linger)
+		r.WithdrawAll("B", time.Second)
 		time.Sleep(499 * time.Millisecond)
-		want("while claims linger", Claim{Groups: 0b111}, 0b011)
+		want("while claims linger", rest, Claim{Groups: 0b011, Rank: 1}, newer)
 		time.Sleep(time.Millisecond)
-		want("afterwards", Claim{Groups: 0b001}, 0b001)
+		want("after half a second", rest, newer)
+		time.Sleep(500 * time.Millisecond)
+		want("afterwards", rest)
 		if address := <-released; address != "q" {
 			t.Errorf("%q was released", address)
 		}
 
 		stop := r.Watch(func(address string) { changed = append(changed, address) })
-		r.WithdrawAll("A")
+		r.WithdrawAll("A", Linger)
 		stop()
-		r.WithdrawAll(Self)
+		r.WithdrawAll(Self, Linger)
 		time.Sleep(time.Second)
 		if !slices.Equal(changed, []string{"q", "q"}) || !r.IsEmpty() {
 			t.Errorf("the watcher has seen %q, and the register is empty: %t", changed, r.IsEmpty())
 		}
 	})
+}
+
+func TestRegister_StoppingRouterReportsNoStall(t *testing.T) {
+	var r Register
+	r.Set("q", "B", Claim{Groups: All, Stalled: true})
+	before := r.Sum("q").Stalled
+	r.Stop()
+	if after := r.Sum("q").Stalled; !before || after {
+		t.Errorf("the sum is stalled before the stop: %t, and after it: %t", before, after)
+	}
 }

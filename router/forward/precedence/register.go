@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/links"
 	"sluice/router/base/lock"
 )
 
@@ -23,12 +24,19 @@ type Register struct {
 	Released func(address string)
 
 	joining   atomic.Bool
+	stopping  atomic.Bool
 	addresses atomic.Int32 // the length of claims
-	claims    sync.Map     // from the key of an address to a []held, which is never modified
+	claims    sync.Map     // from the key of an address to its *record
 
 	mu       lock.Mutex[Register] // guards changes of claims, and the fields below
 	watchers map[*Watcher]struct{}
 	serial   uint64 // of the latest lingering claim
+}
+
+// A record has the claims for one address. It is never modified.
+type record struct {
+	held   []held
+	others []Claim // those of other routers
 }
 
 // A held is a claim and the router that makes it.
@@ -48,44 +56,54 @@ func (r *Register) SetJoining(joining bool) {
 	}
 }
 
+// Stop records that the router is shutting down. r may be nil.
+func (r *Register) Stop() {
+	if r != nil {
+		r.stopping.Store(true)
+	}
+}
+
 // IsEmpty reports whether no job has to wait at any address. r may be nil.
 func (r *Register) IsEmpty() bool { return r == nil || (r.addresses.Load() == 0 && !r.joining.Load()) }
 
-func (r *Register) of(address string) []held {
+func (r *Register) recordOf(address string) record {
 	value, _ := r.claims.Load(address)
-	list, _ := value.([]held)
-	return list
+	if found, ok := value.(*record); ok {
+		return *found
+	}
+	return record{}
 }
 
-// Awaited returns the sum of the other routers' claims, for which the later jobs of an address wait. It also returns the groups for
-// which a backlog with the claim own waits.
-func (r *Register) Awaited(address string, own Claim) (sum Claim, beforeOwn Groups) {
-	if r.joining.Load() && !own.Stopping {
-		sum.Groups = All
+// unknown stands for the claims that a router which is joining has yet to learn of.
+var unknown = Claim{Groups: All, Rank: links.Unranked - 1}
+
+// Others returns the claims of the other routers for an address. The caller must not modify the result.
+func (r *Register) Others(address string) []Claim {
+	others := r.recordOf(address).others
+	if r.joining.Load() {
+		return append(slices.Clip(others), unknown)
 	}
-	for _, h := range r.of(address) {
-		if h.holder == Self {
-			continue
-		}
-		sum = sum.plus(h.Claim)
-		if h.Precedes(own) {
-			beforeOwn |= h.Groups
-		}
-	}
-	return sum, beforeOwn
+	return others
 }
 
-// Sum returns the sum of all claims for an address, including this router's.
-func (r *Register) Sum(address string) (sum Claim) {
-	for _, h := range r.of(address) {
-		sum = sum.plus(h.Claim)
+// Sum returns the sum of all claims for an address, including this router's. It is never stalled at a router that stops, which hides the
+// workers of its edge routers from the holders.
+func (r *Register) Sum(address string) Claim {
+	var all []Claim
+	for _, h := range r.recordOf(address).held {
+		all = append(all, h.Claim)
 	}
+	sum := Sum(all)
+	sum.Stalled = sum.Stalled && !r.stopping.Load()
 	return sum
 }
 
+// NextRank returns the rank of a new backlog. That is the time now, or higher than every known rank if another clock is ahead.
+func (r *Register) NextRank(address string, now int64) int64 { return max(now, r.Sum(address).Rank+1) }
+
 // Of returns the claim that a router makes for an address, or the zero Claim.
 func (r *Register) Of(address, holder string) Claim {
-	for _, h := range r.of(address) {
+	for _, h := range r.recordOf(address).held {
 		if h.holder == holder && h.lingering == 0 {
 			return h.Claim
 		}
@@ -93,8 +111,10 @@ func (r *Register) Of(address, holder string) Claim {
 	return Claim{}
 }
 
-// Set replaces the claim that a router makes for an address. The groups that it gives up stay claimed for the time Linger.
-func (r *Register) Set(address, holder string, c Claim) {
+// Set replaces the claim that a router makes for an address. If the new claim is weaker, the old one stays in force for the time Linger.
+func (r *Register) Set(address, holder string, c Claim) { r.replace(address, holder, c, Linger) }
+
+func (r *Register) replace(address, holder string, c Claim, linger time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	old := r.Of(address, holder)
@@ -105,26 +125,27 @@ func (r *Register) Set(address, holder string, c Claim) {
 	if c.Groups != 0 {
 		list = append(list, held{Claim: c, holder: holder})
 	}
-	if old.Groups&^c.Groups != 0 {
+	if old.Groups != 0 && !c.Covers(old) {
 		r.serial++
 		serial := r.serial
+		old.Stalled = false // the wait for it ends anyway
 		list = append(list, held{Claim: old, holder: holder, lingering: serial})
-		time.AfterFunc(Linger, func() { r.forget(address, serial) })
+		time.AfterFunc(linger, func() { r.forget(address, serial) })
 	}
 	r.storeLocked(address, list)
 }
 
-// Withdraw ends the claim c of a router, unless another has replaced it.
-func (r *Register) Withdraw(address, holder string, c Claim) {
+// Withdraw ends the claim c of a router after the time linger, unless another claim has replaced it.
+func (r *Register) Withdraw(address, holder string, c Claim, linger time.Duration) {
 	if r.Of(address, holder) == c {
-		r.Set(address, holder, Claim{})
+		r.replace(address, holder, Claim{}, linger)
 	}
 }
 
-// WithdrawAll ends all claims of a router.
-func (r *Register) WithdrawAll(holder string) {
+// WithdrawAll ends all claims of a router after the time linger.
+func (r *Register) WithdrawAll(holder string, linger time.Duration) {
 	for address := range r.All {
-		r.Set(address, holder, Claim{})
+		r.replace(address, holder, Claim{}, linger)
 	}
 }
 
@@ -148,14 +169,20 @@ func (r *Register) forget(address string, serial uint64) {
 
 // without returns a copy of the claims for an address, less the selected ones.
 func (r *Register) without(address string, selects func(held) bool) []held {
-	return slices.DeleteFunc(slices.Clone(r.of(address)), selects)
+	return slices.DeleteFunc(slices.Clone(r.recordOf(address).held), selects)
 }
 
 func (r *Register) storeLocked(address string, list []held) {
+	next := &record{held: list}
+	for _, h := range list {
+		if h.holder != Self {
+			next.others = append(next.others, h.Claim)
+		}
+	}
 	if len(list) == 0 {
 		r.claims.Delete(address)
 		r.addresses.Add(-1)
-	} else if _, existed := r.claims.Swap(address, list); !existed {
+	} else if _, existed := r.claims.Swap(address, next); !existed {
 		r.addresses.Add(1)
 	}
 	for w := range r.watchers {

@@ -28,6 +28,7 @@ type situation struct {
 
 	ordered     bool // the queue has singleActive or messageGroups
 	grouped     bool // the queue has messageGroups
+	outranked   bool // some of its jobs wait for the backlog of another router, so that no worker here finishes them
 	nearest     bool // the queue has the distribution closest
 	deadLetters bool // the queue's jobs are dead letters, and its workers are their readers
 	leaveTenant bool // the jobs belong to a tenant, and may go to a neighbour of 0.8 that does not know it
@@ -104,13 +105,13 @@ func (s situation) mayWait() bool {
 }
 
 func (s situation) offer() share {
-	// A handover takes the jobs out of reach of the router's own workers, lets later jobs overtake them, or moves their dead letters.
+	// A handover takes the jobs out of reach of the router's own workers, holds up later jobs at all routers, or moves their dead letters.
 	// If the whole mesh stops, it also shortens the time of readers and distant workers.
 	hasCost := s.ownWorker || s.ordered || s.leaveTenant || s.deadLetters || (s.farWorker && s.stage < middle)
 	switch {
 	case !s.neighbour:
 		return none
-	case s.leaving, s.viaUplink() && !s.ordered:
+	case s.leaving, s.outranked, s.viaUplink() && !s.ordered:
 		return all
 	case s.prefersReader() && !s.overdue, s.stage < recalling && (!s.searched || (s.prefersReader() && s.small)):
 		return none

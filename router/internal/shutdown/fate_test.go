@@ -14,7 +14,7 @@ func situationOf(t *testing.T, at stage, names string) situation {
 		"own": &s.ownWorker, "far": &s.farWorker, "reader": &s.reader,
 		"behind": &s.behind, "overdue": &s.overdue, "nearlyOnTime": &s.nearlyOnTime, "progress": &s.progress,
 		"congested": &s.congested, "leaving": &s.leaving, "small": &s.small,
-		"ordered": &s.ordered, "nearest": &s.nearest, "deadLetters": &s.deadLetters, "tenant": &s.leaveTenant,
+		"ordered": &s.ordered, "outranked": &s.outranked, "nearest": &s.nearest, "deadLetters": &s.deadLetters, "tenant": &s.leaveTenant,
 	}
 	for name := range strings.FieldsSeq(names) {
 		if fields[name] == nil {
@@ -39,6 +39,7 @@ func TestDecide(t *testing.T) {
 		{early, "edge neighbour searched far own nearest", keep},
 		{early, "edge neighbour searched far tenant", keep},
 		{early, "edge neighbour searched far ordered", keep},
+		{early, "edge neighbour searched far own ordered small outranked", offerAll},
 		{early, "edge neighbour searched far ordered reader behind", offerAll},
 		{recalling, "edge neighbour far ordered reader small", fate{offer: all, takeBack: all}},
 		{recalling, "edge neighbour far reader refused", fate{offer: all, setAside: excess, recall: true}},

@@ -179,6 +179,7 @@ func (r *rescue) observe(a *forward.Address, now time.Time) (*queue, situation) 
 		leaving:      q.offeredAll && q.offers.gone() > 0,
 		ordered:      rule.SingleActive || rule.Groups,
 		grouped:      rule.Groups,
+		outranked:    jobs.Outranked,
 		nearest:      rule.Distribution == forward.Closest,
 		deadLetters:  jobs.DeadLetter,
 		leaveTenant:  q.offers.check.waived,
@@ -237,6 +238,9 @@ func (r *rescue) prepare(p *plan, now time.Time) {
 	o := &q.offers
 	pauses := q.pausesDelivery(s, f)
 	c.PauseDelivery(pauses)
+	if !s.neighbour || s.refused {
+		c.WaivePrecedence()
+	}
 	if !pauses {
 		q.deliveredAt = now
 	}

@@ -23,8 +23,11 @@ type claims struct {
 // beginClaims starts the exchange.
 func (t *tracking) beginClaims(register *precedence.Register) {
 	t.claims = &claims{register: register, told: make(map[string]precedence.Claim)}
-	t.claims.unwatch = register.Watch(func(key string) { t.note(wire.KeyCandidate+key, true) })
+	t.claims.unwatch = register.Watch(t.noteClaim)
 }
+
+// noteClaim has the edge router told of the claims for the address with this key.
+func (t *tracking) noteClaim(key string) { t.note(wire.KeyCandidate+key, true) }
 
 // close ends the exchange. c may be nil.
 func (c *claims) close() {

@@ -395,9 +395,9 @@ func TestBacklog_WholeMeshStopsWithASlowReader(t *testing.T) {
 
 // The queues have more jobs than a neighbour is offered at a time.
 func TestBacklog_OfManyQueues(t *testing.T) {
-	const queues, jobs = 100, 200
+	const queues, jobs = 170, 200
 	c := queueLine("E-A")
-	c.path.bandwidth = 5e6
+	c.path.bandwidth = 10e6
 	executeWithoutLedger(t, c, func(r *run) {
 		for i := range queues {
 			name := fmt.Sprint(queued, "/", i)

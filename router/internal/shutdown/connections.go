@@ -29,7 +29,7 @@ type lastDelivery struct {
 type survey struct {
 	leaving  []*activity     // all connections except inter-router connections
 	pending  expected        // the receivers that may still get messages from any sender
-	backlog  map[string]bool // keys of their sources at which messages wait for credit, whose senders may have left
+	backlog  map[string]bool // see hasBacklog; nil until it is needed
 	routing  bool            // some client still has routed links
 	electing bool            // some receiver is still active or standby at a singleActive address
 	sending  bool            // some client may still send, or waits for outcomes
@@ -39,7 +39,7 @@ type survey struct {
 }
 
 func (s *shutdown) survey() *survey {
-	v := &survey{backlog: make(map[string]bool), withheld: s.withholds()}
+	v := &survey{withheld: s.withholds()}
 	for _, c := range s.State.All() {
 		if s.parted[c.ID] {
 			continue
@@ -65,18 +65,20 @@ func (s *shutdown) survey() *survey {
 	v.withheld = v.withheld || s.withholds() // a sender may have left in the meantime
 	v.pending.anywhere = v.pending.anywhere || v.withheld
 	v.sending = v.sending || v.withheld
-	sources := make(map[string]bool)
-	for _, c := range v.leaving {
-		for _, key := range c.sources {
-			sources[key] = true
-		}
-	}
-	s.State.Shared.Table.Active(func(a *forward.Address) {
-		if sources[a.Key] && a.Measure().Waiting > 0 {
-			v.backlog[a.Key] = true
-		}
-	})
 	return v
+}
+
+// hasBacklog reports whether messages wait for credit at the address with this key. Their senders may have left.
+func (s *shutdown) hasBacklog(v *survey, key string) bool {
+	if v.backlog == nil {
+		v.backlog = make(map[string]bool)
+		s.State.Shared.Table.Active(func(a *forward.Address) {
+			if a.Measure().Waiting > 0 {
+				v.backlog[a.Key] = true
+			}
+		})
+	}
+	return v.backlog[key]
 }
 
 // partFinished ends each connection that has no messages in flight and expects none, unless its role is inter-router. That
@@ -90,7 +92,9 @@ func (s *shutdown) partFinished() (done bool) {
 		return c.receives() && v.pending.reaches(c) && !c.sending && unserved
 	})
 	hasEdges := slices.ContainsFunc(v.leaving, func(c *activity) bool { return c.Role == config.RoleEdge })
-	v.hasJobs = s.jobs.step(!v.inMesh && !hasEdges)
+	// After a long pause the jobs have not been seen for the settling time, and a single poll does not prove that they are gone.
+	v.hasJobs = s.jobs.step(!v.inMesh && !hasEdges) || s.paused > maxPause
+	s.unattended = !slices.ContainsFunc(v.leaving, func(c *activity) bool { return !c.isUplink() })
 
 	var finished []*activity
 	busy := make(map[*listen.Connector]bool) // the connections of a pool end together
@@ -105,7 +109,7 @@ func (s *shutdown) partFinished() (done bool) {
 		}
 		if s.keepsSubscriptions(c, v) {
 			for _, key := range c.sources {
-				subscribed[key] = !v.backlog[key] // a subscriber that is behind would keep the connection for ever
+				subscribed[key] = !s.hasBacklog(v, key) // a subscriber that is behind would keep the connection for ever
 			}
 		}
 	}
@@ -147,7 +151,7 @@ func (s *shutdown) isFinished(c *activity, v *survey) bool {
 
 // expectsMessages reports whether the receivers of c may still get messages that are at this router, or on their way to it.
 func (s *shutdown) expectsMessages(c *activity, v *survey) bool {
-	awaitsQueued := slices.ContainsFunc(c.sources, func(key string) bool { return v.backlog[key] || s.jobs.needsReader(key) })
+	awaitsQueued := slices.ContainsFunc(c.sources, func(key string) bool { return s.hasBacklog(v, key) || s.jobs.needsReader(key) })
 	return time.Since(s.times.began) < settling || v.pending.reaches(c) || awaitsQueued
 }
 

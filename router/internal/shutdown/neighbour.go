@@ -23,7 +23,7 @@ const (
 	slowTime = 750 * time.Millisecond
 	// maxUnanswered is the number of offered jobs at which further offers to a neighbour wait. These jobs share the send queue of one
 	// link, which is kept sorted under the connection's lock.
-	maxUnanswered = 8 * maxBatch
+	maxUnanswered = 16 * maxBatch
 )
 
 // A neighbour is a connected interior router that takes jobs over.

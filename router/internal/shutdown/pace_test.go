@@ -16,7 +16,7 @@ func TestNeighbour_IsBusyWhileItAnswers(t *testing.T) {
 			busy bool
 		}{
 			{"one offer", func() { n.noteOffer(2048, time.Now()) }, false},
-			{"many offers", func() { n.noteOffer(15_000, time.Now()) }, true},
+			{"many offers", func() { n.noteOffer(31_000, time.Now()) }, true},
 			{"silence", func() { time.Sleep(time.Second) }, false},
 			{"an answer", func() { n.noteAnswers(1, time.Now()) }, true},
 			{"many answers", func() { n.noteAnswers(1000, time.Now()) }, false},
@@ -32,7 +32,7 @@ func TestNeighbour_IsBusyWhileItAnswers(t *testing.T) {
 func TestRescue_PausesOnlyWhileItWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		free, busy := new(neighbour), new(neighbour)
-		busy.noteOffer(20_000, time.Now())
+		busy.noteOffer(40_000, time.Now())
 		waits := plan{queue: &queue{queued: 1}}
 		offers := plan{queue: &queue{queued: 1}, offers: true}
 		setsAside := plan{queue: &queue{queued: 1}, fate: fate{setAside: excess}}
@@ -54,4 +54,17 @@ func TestRescue_PausesOnlyWhileItWaits(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestShutdown_PausesLongerWithoutClients(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		unattended bool
+		left, want time.Duration
+	}{{false, time.Minute, 100 * ms}, {true, time.Minute, 200 * ms}, {true, 400 * ms, 50 * ms}} {
+		s := &shutdown{jobs: &rescue{pause: 100 * ms}, unattended: c.unattended}
+		if got := s.pause(c.left); got != c.want {
+			t.Errorf("%+v: a pause of %v", c, got)
+		}
+	}
 }

@@ -41,6 +41,9 @@ type shutdown struct {
 	signalled int64 // times.began, as a value of clock.Now
 	jobs      *rescue
 
+	paused     time.Duration // the result of pause after the latest poll
+	unattended bool          // only connections to interior routers are left, so no peer waits to be disconnected
+
 	parted map[uint64]bool      // the connections that have been ended, by ID
 	busyAt map[uint64]time.Time // by connection ID, when it last had messages in flight
 	fed    map[uint64]lastDelivery
@@ -189,6 +192,16 @@ func (s *shutdown) until(end time.Time, step func() bool) {
 		if step() || !time.Now().Before(end) {
 			return
 		}
-		time.Sleep(max(pollInterval, time.Since(start), min(s.jobs.pause, time.Until(end)/minPolls)))
+		s.paused = s.pause(time.Until(end))
+		time.Sleep(max(pollInterval, time.Since(start), s.paused))
 	}
+}
+
+// pause returns for how long nothing needs a poll, given the time that is left in the phase.
+func (s *shutdown) pause(left time.Duration) time.Duration {
+	pause := s.jobs.pause
+	if s.unattended {
+		pause *= 2
+	}
+	return min(pause, left/minPolls)
 }

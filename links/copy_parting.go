@@ -23,19 +23,20 @@ import (
 // firstPartingWait covers a detach that comes in a later packet than the settlements.
 const firstPartingWait = 250 * time.Millisecond
 
-// partings holds the parting settlements of a link that have not taken effect yet.
+// partings holds the parting settlements of a link that have not taken effect yet, in the order of their arrival.
 type partings struct {
-	link    *Sender
-	pending []parting       // in the order of their arrival
-	timer   transport.Timer // runs during firstPartingWait
+	link           *Sender
+	released       []parting
+	withoutOutcome []parting
+	timer          transport.Timer // runs during firstPartingWait
+	deferred       bool            // a call of EndBatch is due
 }
 
 // A parting is the settlement of a range of deliveries, which are no longer in their session's table.
 type parting struct {
-	c        *Copy
-	id       amqp.DeliveryNumber
-	n        int
-	released bool // otherwise it has no outcome
+	c  *Copy
+	id amqp.DeliveryNumber
+	n  int
 }
 
 // mayBeParting reports whether p is a parting settlement.
@@ -64,7 +65,7 @@ func (s *Sender) partings() *partings {
 
 // deferParting postpones the parting settlement p.
 func (c *Copy) deferParting(p *transport.Disposition) {
-	s, released := c.to, p.State.Kind == messaging.StateReleased
+	s := c.to
 	list := s.partings()
 	if list == nil {
 		if s.peer.partings == nil {
@@ -72,20 +73,25 @@ func (c *Copy) deferParting(p *transport.Disposition) {
 		}
 		list = &partings{link: s}
 		(*s.peer.partings)[s] = list
+	}
+	if !list.deferred {
+		list.deferred = true
 		s.conn.Defer(list)
 	}
-	if !released && !s.gone && !list.timer.Running() && !s.outlet.flags.has(outletOmitsOutcomes) {
+	if p.State.Kind == messaging.StateReleased {
+		list.released = append(list.released, parting{c, p.ID, p.N})
+		return
+	}
+	list.withoutOutcome = append(list.withoutOutcome, parting{c, p.ID, p.N})
+	if !s.gone && !list.timer.Running() && !s.outlet.flags.has(outletOmitsOutcomes) {
 		list.timer.Set(s.conn, firstPartingWait, list.expire)
 	}
-	list.pending = append(list.pending, parting{c, p.ID, p.N, released})
 }
 
-// waits reports whether the link's fate is still open. A connection that ends finishes its batch first, and only then ends its links.
-func (list *partings) waits() bool { return list.timer.Running() || list.link.conn.Ended() }
-
-// EndBatch implements transport.Batcher.
+// EndBatch implements transport.Batcher. A connection that ends finishes its batch first, and only then ends its links.
 func (list *partings) EndBatch() {
-	if list.link.gone || !list.waits() {
+	list.deferred = false
+	if list.link.gone || !list.link.conn.Ended() {
 		list.apply()
 	}
 }
@@ -96,29 +102,37 @@ func (list *partings) expire() {
 	list.apply()
 }
 
-// cancelWait stops waiting because the link has ended. list may be nil.
-func (list *partings) cancelWait() {
-	if list != nil && list.waits() {
-		list.timer.Stop()
+// linkEnded ends the wait, unless the end of the read is about to. list may be nil.
+func (list *partings) linkEnded() {
+	if list == nil {
+		return
+	}
+	list.timer.Stop()
+	if !list.deferred {
 		list.apply()
 	}
 }
 
-// apply lets the settlements take effect, unless the link has ended. A release also does so if the consumer has not left cleanly.
+// apply lets the settlements take effect, or ends their messages as unsettled if the link has ended. A release also takes effect if the
+// consumer has not left cleanly. Settlements without an outcome stay during firstPartingWait.
 func (list *partings) apply() {
-	s, pending := list.link, list.pending
-	list.pending = nil
-	if s.partings() == list {
+	s := list.link
+	if !list.timer.Running() {
+		settleParted(list.withoutOutcome, messaging.DeliveryState{}, s.gone)
+		list.withoutOutcome = nil
 		delete(*s.peer.partings, s)
 	}
-	for _, p := range pending {
-		switch {
-		case s.gone && (!p.released || s.exit == settle.ExitClean):
+	settleParted(list.released, messaging.Released, s.gone && s.exit == settle.ExitClean)
+	list.released = nil
+}
+
+// settleParted gives the deliveries a state, or ends them with their link.
+func settleParted(list []parting, state messaging.DeliveryState, withLink bool) {
+	for _, p := range list {
+		if withLink {
 			p.c.Lost(p.id, p.n)
-		case p.released:
-			p.c.dispose(&transport.Disposition{ID: p.id, N: p.n, Settled: true, State: messaging.Released})
-		default:
-			p.c.dispose(&transport.Disposition{ID: p.id, N: p.n, Settled: true})
+		} else {
+			p.c.dispose(&transport.Disposition{ID: p.id, N: p.n, Settled: true, State: state})
 		}
 	}
 }

@@ -147,3 +147,17 @@ func TestNoOutcome_ReleasedIsNotConfirmedAsTheDefault(t *testing.T) {
 		}
 	})
 }
+
+func TestNoOutcome_DelaysNoRelease(t *testing.T) {
+	ways(t, bubble.Options{}, func(n *network, from, to *bubble.Router) {
+		in := to.Receiver("in", "q", 10)
+		out := publishOn(from.Connect("out"), "q")
+		out.send(false, addressedTo("q", "q", "q")...)
+		n.Soon()
+		in.Write(Settle(0, messaging.Accepted), Settle(1, messaging.DeliveryState{}), Settle(2, messaging.Released))
+		time.Sleep(50 * time.Millisecond)
+		out.Until("", "disposition first=2 settled state=released")
+		wait(1)
+		out.Until("", "disposition first=1 settled state=accepted")
+	})
+}

@@ -531,3 +531,19 @@ func TestGroups_RouterWithHungWorkerIsTriedAgain(t *testing.T) {
 		r.await(45*time.Second, "the job", func() bool { return !isUnfinished(job[0]) })
 	})
 }
+
+// Only a job's first router may reject it, because no other knows that it is a dead letter.
+func TestGroups_DeadLetterWithAHiddenGroup(t *testing.T) {
+	p := placements[1]
+	p.configure = func(o *bubble.Options) {
+		o.Addresses = append(o.Addresses,
+			config.Address{Prefix: "q", WorkQueue: true, DeadLetterAddress: dead}, config.Address{Prefix: dead, WorkQueue: true, MessageGroups: true})
+	}
+	executeWithoutLedger(t, cell{path: p, size: small}, func(r *run) {
+		reader := r.worker(r.far, dead, 10, 0)
+		r.rejecter(r.near, "q")
+		r.sleep(propagation)
+		r.sender(r.near, "q").enqueue(1, traits{group: strings.Repeat("b", 140_000)}.template(100, false))
+		r.awaitReceived(timeout, 1, reader)
+	})
+}

@@ -258,3 +258,25 @@ func TestRestartOrder_FailingGroup(t *testing.T) {
 		}
 	})
 }
+
+// An edge router in a tenant knows the queues by their short names, and must not hear of those outside.
+func TestRestartOrder_EdgeInATenant(t *testing.T) {
+	for _, stops := range []string{"E", "B"} {
+		t.Run(stops, func(t *testing.T) {
+			executeWithoutLedger(t, tenantLine("E-A-B", "", confineEdges), func(r *run) {
+				o := &orderedRestart{run: r, queue: entries, worker: &resident{}}
+				o.submit(stops, 5)
+				o.stop(stops)
+				o.start(stops)
+				o.sleep(11 * time.Second)
+				var want []string
+				if stops == "E" {
+					want = []string{"M0" + entries}
+				}
+				if got := slices.Collect(o.at("E").router.Inside().Shared.Table.Precedence.All); !slices.Equal(got, want) {
+					o.Errorf("the edge router knows claims for %q, want %q", got, want)
+				}
+			})
+		})
+	}
+}

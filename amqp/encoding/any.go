@@ -141,7 +141,7 @@ func boxed[T any](v T, err error) (any, error) {
 
 func (d *Decoder) described() (any, error) {
 	if d.depth <= 0 {
-		return nil, errTooDeep
+		return nil, ErrTooDeep
 	}
 	d.depth--
 	defer func() { d.depth++ }()

@@ -88,9 +88,11 @@ func errorf(format string, args ...any) error {
 	return amqp.Errorf(amqp.CondDecodeError, format, args...)
 }
 
+// ErrTooDeep says that a value exceeds Limits.Depth. The value may well be valid.
+var ErrTooDeep = errorf("the value is nested too deeply")
+
 var (
 	errIncomplete = errorf("the value ends too early")
-	errTooDeep    = errorf("the value is nested too deeply")
 	errCount      = errorf("the value states a number of elements that does not match its size")
 	errBool       = errorf("the value has an invalid boolean")
 )

@@ -51,7 +51,7 @@ func (d *Decoder) Map() (count int, body Decoder, err error) {
 // compound consumes what follows the constructor c of a list or map.
 func (d *Decoder) compound(c byte) (int, Decoder, error) {
 	if d.depth <= 0 {
-		return 0, Decoder{}, errTooDeep
+		return 0, Decoder{}, ErrTooDeep
 	}
 	body := Decoder{depth: d.depth - 1, elements: d.elements, bytes: d.bytes}
 	if c == codeList0 {
@@ -123,7 +123,7 @@ func (d *Decoder) Array() (count int, body Decoder, err error) {
 // (with the leading 0x00), else nil.
 func (d *Decoder) array(c byte) (n int, body Decoder, descriptor []byte, err error) {
 	if d.depth <= 0 {
-		return 0, Decoder{}, nil, errTooDeep
+		return 0, Decoder{}, nil, ErrTooDeep
 	}
 	body = Decoder{depth: d.depth - 1, elements: d.elements, bytes: d.bytes}
 	count, err := d.counted(c, &body)
@@ -213,7 +213,7 @@ func (d *Decoder) skip(c byte) error {
 	switch c >> 4 {
 	case 0x0:
 		if d.depth <= 0 {
-			return errTooDeep
+			return ErrTooDeep
 		}
 		d.depth--
 		defer func() { d.depth++ }()

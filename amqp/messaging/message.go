@@ -1,6 +1,8 @@
 package messaging
 
 import (
+	"errors"
+
 	"sluice/amqp"
 	"sluice/amqp/encoding"
 )
@@ -107,8 +109,11 @@ func (m *Message) decodeSection(d *encoding.Decoder, s Section, descriptor int) 
 		return err
 	}
 	v, err := d.Any()
-	if err != nil {
-		return malformed(s)
+	if errors.Is(err, encoding.ErrTooDeep) {
+		return amqp.Errorf(amqp.CondDecodeError, "the %v section of the message is nested more deeply than the limit of %d levels", s, encoding.DefaultLimits.Depth)
+	}
+	if err != nil { // the cause may be another limit, so the section need not be malformed
+		return amqp.Errorf(amqp.CondDecodeError, "in the %v section of the message, %s", s, amqp.Text(err))
 	}
 	ok := true
 	switch s {

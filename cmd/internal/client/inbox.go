@@ -117,7 +117,7 @@ func (r Received) Undecodable() error {
 	if r.DecodeError == nil {
 		return nil
 	}
-	return fmt.Errorf("%w, so it was not accepted: %w; check its sender", ErrUndecodable, r.DecodeError)
+	return fmt.Errorf("%w, so it was not accepted: %w", ErrUndecodable, r.DecodeError)
 }
 
 // ErrUndecodable is an error of Receive that leaves the link attached.

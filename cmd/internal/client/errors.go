@@ -263,7 +263,7 @@ func hint(e *goamqp.Error) string {
 	case strings.Contains(e.Description, "disallowed by local policy"):
 		return byRules
 	case strings.HasPrefix(e.Description, "user_id proxy violation"): // the router's text begins with Qpid Dispatch's
-		return "; to send a message whose user-id names another user, your group needs allowUserIdProxy: yes"
+		return "; to send a message whose user-id names another user, you need a policy that has allowUserIdProxy: yes in your group"
 	case e.Condition == "qd:no-route-to-dest" && !strings.Contains(e.Description, "router"):
 		return `; "sluice stat linkroutes" shows whether the broker is connected`
 	}

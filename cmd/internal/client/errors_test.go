@@ -95,9 +95,9 @@ func TestHintsForRefusals(t *testing.T) {
 		{"qd:no-route-to-dest", "No route to the destination node", `; "sluice stat linkroutes" shows whether the broker is connected`},
 		{"qd:no-route-to-dest", "No route to the router", ""},
 		{"amqp:unauthorized-access", `user_id proxy violation: user "ann" may not send a message with the user-id "bob"`,
-			"; to send a message whose user-id names another user, your group needs allowUserIdProxy: yes"},
+			"; to send a message whose user-id names another user, you need a policy that has allowUserIdProxy: yes in your group"},
 		{"amqp:unauthorized-access", "user_id proxy violation",
-			"; to send a message whose user-id names another user, your group needs allowUserIdProxy: yes"},
+			"; to send a message whose user-id names another user, you need a policy that has allowUserIdProxy: yes in your group"},
 	} {
 		if got := hint(&goamqp.Error{Condition: c.condition, Description: c.description}); got != c.want {
 			t.Errorf("%+v: got %q", c, got)

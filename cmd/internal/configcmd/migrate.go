@@ -93,7 +93,9 @@ func migrateAction(c *cli.Context) error {
 		}
 	}
 	items(w, "Probes or metrics will stop working", plan.Blockers)
-	if same := plan.Same(); same != nil {
+	// An upgrade also has changes that depend on the clients, so the file cannot show that a section works as before.
+	isUpgrade := predecessors[c.String("from")] != config.Dispatch
+	if same := plan.Same(); same != nil && !isUpgrade {
 		items(w, "Works as before", []string{strings.Join(same, ", ")})
 	}
 	items(w, "Should work as before, but have a look at it", plan.Look)
@@ -101,15 +103,30 @@ func migrateAction(c *cli.Context) error {
 	items(w, "Clients will notice", plan.Notice)
 	items(w, "The new file does not keep these access rules. Check who needs them first", plan.Rights)
 	items(w, "Do this first", plan.First)
-	switch n := len(plan.Rights) + len(plan.First); {
-	case len(plan.Blockers) > 0:
-		fmt.Fprintln(w, "\nDo not replace this router yet. Start with its probes and metrics, at the top of this report.")
-	case n > 0:
-		fmt.Fprintf(w, "\nsluice can replace this router when %s done.\n", command.PluralOf(n, "thing is", "things are"))
-	default:
-		fmt.Fprintln(w, "\nsluice can replace this router.")
-	}
+	fmt.Fprintf(w, "\n%s\n", conclusion(plan, isUpgrade))
 	return nil
+}
+
+// conclusion returns the end of the report, which follows the lists of plan.Rights and plan.First.
+func conclusion(plan *migrate.Plan, isUpgrade bool) string {
+	const steps = "This report does not cover every change. Follow the steps in UPGRADING.md too."
+	n, todo := len(plan.Rights)+len(plan.First), "the last item above"
+	if n > 1 {
+		todo = fmt.Sprintf("the last %d items above", n)
+	}
+	switch blocked := len(plan.Blockers) > 0; {
+	case isUpgrade && blocked:
+		return "Do not upgrade this router yet. Start with its probes and metrics, at the top of this report.\n" + steps
+	case isUpgrade && n > 0:
+		return "Before you upgrade, deal with " + todo + ".\n" + steps
+	case isUpgrade:
+		return steps
+	case blocked:
+		return "Do not replace this router yet. Start with its probes and metrics, at the top of this report."
+	case n > 0:
+		return "sluice can replace this router when you have dealt with " + todo + "."
+	}
+	return "sluice can replace this router."
 }
 
 // items prints a list under a heading, if there is any.

@@ -17,7 +17,7 @@ func (a *Address) InheritsJobs() bool { return !a.hooks().Active.isStopping() }
 func (a lockedAddress) adopt(d *links.Delivery) {
 	if d.Job().AwaitsAdoption() {
 		d.Job().Adopt(knownName(a.Key), a.phase())
-		a.claimJob(d)
+		a.claimJobs(d.Job().Rank())
 	}
 }
 

@@ -3,7 +3,6 @@ package forward
 import (
 	"slices"
 	"sort"
-	"time"
 
 	"sluice/amqp/transport"
 	"sluice/links"
@@ -13,16 +12,12 @@ import (
 // This file keeps the order of a queue with singleActive or messageGroups through a planned stop (package precedence). It is the part of a
 // succession in which the jobs that go first wait at another router.
 //
-// The jobs that this router has taken over are its "backlog", and so are all its own jobs while it stops. Each has a rank, and the router
-// claims precedence for them. Later jobs of its own clients have no rank, and follow the backlog in the same queue. While another router
+// The jobs that other routers have left here are this router's "backlog", and so are all its own jobs while it stops. Each has a rank, and the
+// router claims precedence for them (job_claim.go). Later jobs of its own clients have no rank, and follow the backlog in the same queue. While another router
 // claims a lower rank for a job's group, the job waits in a line that no destination sees. Jobs that other routers have sent here for a
 // worker never wait, because they have had their turn there.
 //
 // Everything here runs under the lock of the address.
-
-// maxClaimStall is how long the workers may finish no job of a backlog with message groups before its claim counts as stalled. It equals
-// the default retry period.
-const maxClaimStall = int64(5 * time.Minute)
 
 // claims is the state of an address that has a backlog, or waits for one. Times are by clock.Now.
 type claims struct {
@@ -76,17 +71,14 @@ func (c *claims) isLine(q *queue) bool { return c != nil && q == &c.line }
 
 // rankOf returns the rank of d, which is links.Unranked unless d belongs to the backlog.
 func (c *claims) rankOf(d *links.Delivery) int64 {
-	if c.stopRank != 0 && !d.From().Peer().Router {
+	switch fromRouter, rank := d.From().Peer().Router, d.Job().Rank(); {
+	case !fromRouter && c.stopRank != 0:
 		return c.stopRank
+	case fromRouter && rank == links.Unranked && endsWithRouter(d): // like an inherited job, it has left its router before any other
+		return 0
+	default:
+		return rank
 	}
-	return d.Job().Rank()
-}
-
-// rankOffer sets the rank for the router's own jobs in an offer. Each offer has a higher one, in case it goes to another neighbour.
-func (a lockedAddress) rankOffer(heir *links.Hop) {
-	c := a.ensureClaims()
-	c.offers++
-	heir.SetRank(c.stopRank+c.offers, c.stopRank)
 }
 
 // claimedGroups returns the groups that the unbound messages of d belong to.
@@ -98,123 +90,6 @@ func (a lockedAddress) claimedGroups(d *links.Delivery) (groups precedence.Group
 		groups |= precedence.GroupOf(d.Job().GroupID(nth))
 	}
 	return groups
-}
-
-// claimJob adds d, which this router takes over from a stopping one, to the backlog. The claim covers all groups until the next sweep.
-func (a lockedAddress) claimJob(d *links.Delivery) {
-	if !a.keepsOrder() || a.hooks().Beyond != nil {
-		return
-	}
-	c := a.ensureClaims()
-	c.movedAt = now(nil)
-	claim := precedence.Claim{Groups: precedence.All, Rank: c.rankOf(d), Stopping: c.own.Stopping}
-	if c.own.Groups != 0 {
-		claim.Rank = min(claim.Rank, c.own.Rank)
-	}
-	a.setClaim(c, claim)
-}
-
-func (a lockedAddress) setClaim(c *claims, claim precedence.Claim) {
-	if claim.Groups == 0 {
-		claim = precedence.Claim{}
-	}
-	if claim != c.own {
-		c.own = claim
-		a.register().Set(a.Key, precedence.Self, claim)
-	}
-}
-
-// withdrawClaim ends the claim of the address, if it has one.
-func (a lockedAddress) withdrawClaim() {
-	if c := a.claims(); c != nil {
-		a.setClaim(c, precedence.Claim{})
-	}
-}
-
-// mayClaimOwnJobs reports whether this is a stopping interior router with unfinished jobs that have to stay in order.
-func (a lockedAddress) mayClaimOwnJobs() bool {
-	return a.keepsOrder() && a.hooks().Active.isStopping() && a.hooks().Beyond == nil && a.hasUnfinished()
-}
-
-// claimOwnJobs is called when the router begins to stop. Its jobs then have a rank, and those in the line have to be in order for a handover.
-func (a lockedAddress) claimOwnJobs() {
-	a.sweepClaims(now(nil))
-	if c := a.claims(); c != nil {
-		a.sortIntoLine(c, false, nil)
-		a.rematch(nil)
-	}
-}
-
-// reviewOwnClaim brings the claim up to date with the backlog.
-func (a lockedAddress) reviewOwnClaim(now int64) {
-	if c := a.claims(); !a.keepsOrder() || ((c == nil || c.own.Groups == 0) && !a.mayClaimOwnJobs()) {
-		a.withdrawClaim()
-		return
-	}
-	c := a.ensureClaims()
-	claim := precedence.Claim{Rank: links.Unranked, Stopping: c.stopRank != 0}
-	add := func(groups precedence.Groups, rank int64) {
-		if rank != links.Unranked && groups != 0 {
-			claim.Groups, claim.Rank = claim.Groups|groups, min(claim.Rank, rank)
-		}
-	}
-	hasWorker := a.surveyQueues(c, add)
-	switch {
-	case !a.SingleActive:
-		a.groups.surveyTurns(c.stopRank, add)
-		if len(a.dests.list) == 0 || c.own.Groups == 0 || c.line.count > 0 {
-			c.movedAt = now
-		}
-		claim.Stalled = len(a.dests.list) == 0 || now-c.movedAt >= maxClaimStall
-	case claim.Groups != 0:
-		c.movedAt, claim.Stalled = now, !hasWorker
-	}
-	// A stopping router keeps the lowest rank that it has claimed, since its worker's jobs may yet be taken back and handed over.
-	if a.SingleActive && (claim.Groups == 0 || claim.Stopping) && a.mayGetBacklogBack(c, now) {
-		if c.own.Groups != 0 {
-			add(precedence.All, c.own.Rank)
-		} else {
-			add(precedence.All, c.stopRank)
-		}
-	}
-	a.setClaim(c, claim)
-}
-
-// mayGetBacklogBack reports whether jobs of the backlog that are on their way to the single active worker may still come back. Unless the
-// router stops, that is assumed only for maxSuccession after the last one has left, because later jobs follow them.
-func (a lockedAddress) mayGetBacklogBack(c *claims, now int64) bool {
-	inFlight := slices.ContainsFunc(a.dests.list, func(dest *Destination) bool { return !dest.Cleared() })
-	return inFlight && (c.stopRank != 0 || now-c.movedAt < maxSuccession)
-}
-
-// surveyQueues calls add for enough of the backlog's queued jobs to find all their groups and their lowest rank. It reports whether some
-// of them could go to a worker.
-func (a lockedAddress) surveyQueues(c *claims, add func(precedence.Groups, int64)) (hasWorker bool) {
-	for q := range a.queues {
-		for d := range q.deliveries {
-			rank := c.rankOf(d)
-			if rank == links.Unranked || q.round == links.RoundFinal {
-				continue
-			}
-			add(a.claimedGroups(d), rank)
-			hasWorker = hasWorker || (len(a.dests.list) > 0 && (q.isLine() || !a.dests.nowhere(q)))
-			if !c.isLine(q) && (a.SingleActive || q.isLine()) { // the other jobs are of the same group, and rank no lower
-				break
-			}
-		}
-	}
-	return hasWorker
-}
-
-// surveyTurns calls add for the job that each group has out. The router's own jobs have the rank stopRank, unless that is 0.
-func (gs *groups) surveyTurns(stopRank int64, add func(precedence.Groups, int64)) {
-	for _, g := range gs.byHash {
-		if stopRank != 0 && !g.fromRouter {
-			add(precedence.GroupOf(g.id), stopRank)
-		} else {
-			add(precedence.GroupOf(g.id), g.rank)
-		}
-	}
 }
 
 // followClaims applies the claims of other routers. It moves jobs into the line or out of it, and reports whether it may have done so.

@@ -210,6 +210,49 @@ func TestRestartOrder_RatherReorderedThanLost(t *testing.T) {
 	})
 }
 
+// The edge router can neither accept nor hand over these jobs, so it sends them ahead of credit. Their producer does not resend them.
+func TestRestartOrder_JobsWithoutAnOutcome(t *testing.T) {
+	for _, bytes := range []int{100, 200_000} {
+		for _, next := range []string{"E1", "E2"} {
+			t.Run(fmt.Sprint(bytes, "/", next), func(t *testing.T) {
+				restartOrdered(t, "E1-A-B-E2", entries, "B", func(o *orderedRestart) {
+					o.worker.workers[0].jobTime = 2 * time.Second
+					send := func(id string, n int) {
+						o.readySender(o.at(id), entries).enqueue(n, traits{durable: true}.template(bytes, false))
+						o.sleep(2 * time.Second)
+					}
+					o.sleep(11 * time.Second)
+					send("E1", 14)
+					o.stop("E1")
+					o.start("E1")
+					send(next, 6)
+					o.jobs = o.messages
+					o.wantOrder()
+				})
+			})
+		}
+	}
+}
+
+// The edge router's jobs pass its interior router, which has no backlog, or whose backlog is done during its stop.
+func TestRestartOrder_UplinkChangesWithoutAStall(t *testing.T) {
+	for _, backlog := range []int{0, 2} {
+		t.Run(fmt.Sprint(backlog), func(t *testing.T) {
+			restartOrdered(t, "E-A-B", entries, "B", func(o *orderedRestart) {
+				o.unlocked(func() { o.at("E").router.Join(o.at("B").router) })
+				o.sleep(11 * time.Second)
+				if backlog > 0 {
+					o.submit("A", backlog)
+				}
+				o.submit("E", 10)
+				o.sleep(500 * time.Millisecond)
+				o.stop("A")
+				o.await(14*time.Second, "all jobs", func() bool { return !slices.ContainsFunc(o.jobs, isUnfinished) })
+			})
+		})
+	}
+}
+
 func TestRestartOrder_WorkerComesMuchLater(t *testing.T) {
 	for _, queue := range []string{entries, parcels} {
 		for _, workerAt := range []string{"E", "A"} {

@@ -89,7 +89,7 @@ func TestRegister(t *testing.T) {
 		if sum := r.Sum("q"); sum != (Claim{Groups: 0b1111, Rank: 3}) {
 			t.Errorf("the sum is %+v", sum)
 		}
-		if behind, ahead := r.NextRank("q", 2), r.NextRank("q", 9); behind != 4 || ahead != 9 {
+		if behind, ahead := r.NextRank("q", 2), r.NextRank("q", 1<<30); behind != 3+1<<24 || ahead != 1<<30 {
 			t.Errorf("the next rank is %d by a slow clock, and %d by a fast one", behind, ahead)
 		}
 

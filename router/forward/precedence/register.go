@@ -99,7 +99,10 @@ func (r *Register) Sum(address string) Claim {
 }
 
 // NextRank returns the rank of a new backlog. That is the time now, or higher than every known rank if another clock is ahead.
-func (r *Register) NextRank(address string, now int64) int64 { return max(now, r.Sum(address).Rank+1) }
+func (r *Register) NextRank(address string, now int64) int64 {
+	const maxOffers = 1 << 24 // a claim shows only the lowest rank of a backlog, and each offer of a handover has added one
+	return max(now, r.Sum(address).Rank+maxOffers)
+}
 
 // Of returns the claim that a router makes for an address, or the zero Claim.
 func (r *Register) Of(address, holder string) Claim {
@@ -127,10 +130,9 @@ func (r *Register) replace(address, holder string, c Claim, linger time.Duration
 	}
 	if old.Groups != 0 && !c.Covers(old) {
 		r.serial++
-		serial := r.serial
 		old.Stalled = false // the wait for it ends anyway
-		list = append(list, held{Claim: old, holder: holder, lingering: serial})
-		time.AfterFunc(linger, func() { r.forget(address, serial) })
+		list = append(list, held{Claim: old, holder: holder, lingering: r.serial})
+		r.forgetAfter(linger, address, r.serial)
 	}
 	r.storeLocked(address, list)
 }
@@ -149,6 +151,17 @@ func (r *Register) WithdrawAll(holder string, linger time.Duration) {
 	}
 }
 
+// ShortenLingering ends all withdrawn claims after the time Linger at the latest. It is called when the current claims are known again.
+func (r *Register) ShortenLingering() {
+	for address := range r.All {
+		for _, h := range r.recordOf(address).held {
+			if h.lingering != 0 {
+				r.forgetAfter(Linger, address, h.lingering)
+			}
+		}
+	}
+}
+
 // All iterates over the addresses that have claims.
 func (r *Register) All(yield func(address string) bool) {
 	r.claims.Range(func(key, _ any) bool {
@@ -157,14 +170,16 @@ func (r *Register) All(yield func(address string) bool) {
 	})
 }
 
-// forget removes a lingering claim.
-func (r *Register) forget(address string, serial uint64) {
-	r.mu.Lock()
-	r.storeLocked(address, r.without(address, func(h held) bool { return h.lingering == serial }))
-	r.mu.Unlock()
-	if r.Released != nil {
-		r.Released(address)
-	}
+// forgetAfter removes a lingering claim after a delay, unless it has gone by then.
+func (r *Register) forgetAfter(delay time.Duration, address string, serial uint64) {
+	time.AfterFunc(delay, func() {
+		r.mu.Lock()
+		r.storeLocked(address, r.without(address, func(h held) bool { return h.lingering == serial }))
+		r.mu.Unlock()
+		if r.Released != nil {
+			r.Released(address)
+		}
+	})
 }
 
 // without returns a copy of the claims for an address, less the selected ones.
@@ -180,8 +195,9 @@ func (r *Register) storeLocked(address string, list []held) {
 		}
 	}
 	if len(list) == 0 {
-		r.claims.Delete(address)
-		r.addresses.Add(-1)
+		if _, existed := r.claims.LoadAndDelete(address); existed {
+			r.addresses.Add(-1)
+		}
 	} else if _, existed := r.claims.Swap(address, next); !existed {
 		r.addresses.Add(1)
 	}

@@ -339,7 +339,7 @@ func (r *receiving) take(ctx context.Context, receiver *goamqp.Receiver, receive
 		r.latency.add(time.Since(*m.Properties.CreationTime))
 	}
 	if saved := r.print && r.reporter.objects() && !r.reporter.noBody; !saved && received.DecodeError != nil {
-		return fmt.Errorf("%w, or save it with --json", received.Undecodable())
+		return fmt.Errorf("%w; save it with --json", received.Undecodable())
 	}
 	if r.print {
 		if err := r.reporter.printOrRelease(ctx, receiver, received); err != nil {

@@ -200,7 +200,6 @@ func TestRestartOrder_RatherReorderedThanLost(t *testing.T) {
 		o.start("A")
 		o.sleep(11 * time.Second)
 		later := o.submit("A", 1)[0]
-		o.worker.workers[0].jobTime = 0
 		release := takeMemory(o.at("B").router)
 		o.stop("A")
 		release()

@@ -290,6 +290,21 @@ func TestRateLimit_IdleLinksHoldUpNobody(t *testing.T) {
 	})
 }
 
+func TestRateLimit_IdleLinksHoldUpNobodyAfterAReload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newRateBed(t, 10)
+		f := b.flood()
+		wait(2)
+		b.attachCrowd(200)
+		wait(3)
+		for _, perSecond := range []int{12, 8} {
+			loadPolicy(t, b.r, ratePolicy(perSecond))
+			wait(1)
+			wantAbout(t, fmt.Sprint("limit ", perSecond), f.during(5), 5*perSecond)
+		}
+	})
+}
+
 // New links get their first credit on loan, but only until that has put their user in debt.
 func TestRateLimit_NewLinksGainLittle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

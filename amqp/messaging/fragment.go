@@ -17,6 +17,16 @@ func (f *Fragment) Write(b []byte) {
 	}
 }
 
+// Follow takes the payload of a transfer that is not the last of its delivery. The first transfer begins a new fragment.
+func (f *Fragment) Follow(first bool, payload ...[]byte) {
+	if first {
+		*f = Fragment{}
+	}
+	for _, b := range payload {
+		f.Write(b)
+	}
+}
+
 // AbortPayload returns the payload for the aborting transfer, with which the fragment cannot be decoded. A receiver that knows the flag
 // ignores that payload (§2.7.5). It is empty if the fragment ends within a section, because any bytes could happen to complete that.
 func (f *Fragment) AbortPayload() []byte {

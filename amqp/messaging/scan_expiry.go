@@ -6,8 +6,8 @@ import (
 	"sluice/amqp/encoding"
 )
 
-// expiryField is the position of absolute-expiry-time among the fields of the properties. The creation-time follows it (§3.2.4).
-const expiryField = 8
+// ExpiryField is the position of absolute-expiry-time among the fields of the properties. The creation-time follows it (§3.2.4).
+const ExpiryField = 8
 
 // An Expiry holds the absolute-expiry-time of a message and its creation-time, in milliseconds since the Unix epoch. Libraries
 // write 0 for a time that is not set. The zero value is that of a message that never expires.
@@ -32,11 +32,11 @@ func ScanExpiry(b []byte) (e Expiry, complete bool) {
 		return e, err != ErrIncomplete //nolint:errorlint // sectionAt does not wrap it
 	}
 	fields, count, complete := listAt(b[list:])
-	if fields == nil || count <= expiryField {
+	if fields == nil || count <= ExpiryField {
 		return e, complete || fields != nil
 	}
 	at := 0
-	for range expiryField {
+	for range ExpiryField {
 		if at >= 0 && at < len(fields) && fields[at] == 0x40 { // null, as most fields are
 			at++
 		} else {
@@ -51,7 +51,7 @@ func ScanExpiry(b []byte) (e Expiry, complete bool) {
 	if e.At == 0 {
 		return e, true
 	}
-	if count > expiryField+1 {
+	if count > ExpiryField+1 {
 		e.Created = timestampIn(fields[next:])
 	}
 	return e, complete

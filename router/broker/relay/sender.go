@@ -289,16 +289,13 @@ func (s *Sender) write(o *transport.Output, f *frame) int {
 
 // send sends one transfer. A client's aborted delivery ends so that it cannot be decoded.
 func (s *Sender) send(o *transport.Output, t *frames.Transfer, part buffers.Slice, first bool) {
-	if first {
-		s.fragment = messaging.Fragment{}
-	}
 	switch {
 	case s.Far(): // brokers and routers understand an abort
 	case t.Aborted && !first:
 		s.Session().Send(o, s.ep, t, s.fragment.AbortPayload())
 		return
 	case t.More:
-		s.fragment.Write(part.Bytes())
+		s.fragment.Follow(first, part.Bytes())
 	}
 	s.Session().Send(o, s.ep, t, nil, part)
 }

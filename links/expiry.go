@@ -31,8 +31,8 @@ func (d *Delivery) heedExpiry(more bool) *amqp.Error {
 	expiry, complete := d.scanExpiry()
 	limit := d.from.peer.envelope()
 	if !complete && (more || d.Size() > int64(limit)) && !d.from.peer.Router {
-		return amqp.Errorf(amqp.CondDecodeError, "the message may have an absolute-expiry-time, but its properties end after its first %d bytes; "+
-			"shorten them, or set a ttl", limit)
+		return amqp.Errorf(amqp.CondDecodeError, "the header, annotations and properties of the message exceed %d bytes, so the router cannot tell "+
+			"when it expires (absolute-expiry-time); move large values into the body or the application properties, or set a ttl", limit)
 	}
 	if expiry.At == 0 {
 		return nil
@@ -64,8 +64,8 @@ func (d *Delivery) scanExpiry() (expiry messaging.Expiry, complete bool) {
 // neitherExpires is the common case of sharesDeadline, and small enough to be inlined. It reports false if the run d has a Deadline, or
 // if the bare message, which begins with a short descriptor, has enough properties to have an absolute-expiry-time.
 func (d *Delivery) neitherExpires(bare []byte) bool {
-	const list8, fieldsBefore = 0xc0, 8
-	mayExpire := len(bare) > 5 && messaging.Section(bare[2]) == messaging.SectionProperties && (bare[3] != list8 || bare[5] > fieldsBefore)
+	const list8 = 0xc0
+	mayExpire := len(bare) > 5 && messaging.Section(bare[2]) == messaging.SectionProperties && (bare[3] != list8 || bare[5] > messaging.ExpiryField)
 	return d.Deadline == 0 && !mayExpire
 }
 

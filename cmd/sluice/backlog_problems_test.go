@@ -113,7 +113,7 @@ func TestDeadLettersAreOneProblem(t *testing.T) {
 			p.once("A", "receive", "failed", "--quiet")
 			p.once(p.producerAt, "send", "--to", "jobs", "x", "--count", "3", "--ttl", "1s")
 			time.Sleep(time.Minute)
-			p.wantOneEntry("has moved 3 jobs", "reached the end of its ttl", "Check the workers")
+			p.wantOneEntry("has moved 3 jobs", "expired before a worker", "Check the workers")
 		})
 	})
 }

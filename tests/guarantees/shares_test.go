@@ -337,7 +337,7 @@ func shareExpiry(r *shareRun) {
 	s := r.publish(0)
 	s.sendWith(5, &messaging.Message{Header: &messaging.Header{HasTTL: true, TTL: 1000}})
 	r.wantOutcomes(s, messaging.StateAccepted)
-	r.wantLost(5, "expired|end of its ttl")
+	r.wantLost(5, "expired")
 }
 
 func shareSkipped(r *shareRun) {

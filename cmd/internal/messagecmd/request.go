@@ -153,6 +153,7 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 	p.ReplyTo = &r.replyTo
 	p.MessageID = cmp.Or[any](p.MessageID, strconv.FormatUint(rand.Uint64(), 36))
 	p.CorrelationID = cmp.Or[any](p.CorrelationID, p.MessageID)
+	expiry := expiryOf(m, time.Now())
 	receipt, err := r.sender.SendWithReceipt(ctx, m, nil)
 	if err != nil {
 		return r.ended(interrupted, ctx, err, "no service took the request to %q", r.address)
@@ -164,7 +165,7 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 	defer stop()
 	go func() {
 		defer close(settled)
-		state, err := client.Outcome(receiving, &receipt)
+		state, err := awaitOutcome(receiving, &receipt, expiry)
 		if err != nil {
 			return
 		}

@@ -202,13 +202,14 @@ func (s *sending) send(ctx context.Context, conn *goamqp.Conn, sender *goamqp.Se
 			s.outcomes[outcomePresettled]++
 			continue
 		}
+		expiry := expiryOf(m, time.Now())
 		r, err := sender.SendWithReceipt(ctx, m, nil)
 		if err != nil {
 			s.noCredit = true
 			return err
 		}
 		s.writing.Store(s.meter.Out.Load())
-		s.add(s.position(n), func() (goamqp.DeliveryState, error) { return client.Outcome(ctx, &r) }, func() { s.reporter.count(1, size) })
+		s.add(s.position(n), func() (goamqp.DeliveryState, error) { return awaitOutcome(ctx, &r, expiry) }, func() { s.reporter.count(1, size) })
 	}
 	return nil
 }
@@ -237,6 +238,12 @@ func outcomeOf(state goamqp.DeliveryState) (name, why string) {
 		}
 		if o.UndeliverableHere {
 			why += "; the receiver does not want it again (undeliverable-here)"
+		}
+		return outcomeModified, why
+	case expiredState:
+		why = "returned (modified), and has expired"
+		if o.DeliveryFailed {
+			why += "; a receiver may already have processed it (delivery-failed)"
 		}
 		return outcomeModified, why
 	}

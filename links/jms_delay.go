@@ -4,11 +4,12 @@ import (
 	"bytes"
 	"time"
 
+	"sluice/amqp"
 	"sluice/amqp/encoding"
 )
 
-// This file detects messages that ask for delayed delivery, as a JMS producer with a delivery delay sends them. It only
-// reads their annotations, and delays nothing itself.
+// This file detects messages that ask for delayed delivery, as a JMS producer with a delivery delay sends them. It
+// delays nothing itself.
 
 // The message annotations that ask a broker to deliver a message later: at a Unix time or after a delay, both in
 // milliseconds.
@@ -20,6 +21,16 @@ const (
 
 // maxMillis is far in the future, and fits into an int64.
 const maxMillis = 1 << 62
+
+// ErrNoDelay is the reason for rejecting a scheduled message that would be delivered before its time.
+var ErrNoDelay = amqp.Errorf(amqp.CondNotImplemented, "a message with a delivery delay can go only to a broker that supports delays, "+
+	"through a link route, a waypoint or an out auto-link; to send it at once, remove the annotations x-opt-delivery-delay and x-opt-delivery-time")
+
+// ReserveForBroker has a single message rejected instead of sent if it is bound to a client.
+func (d *Delivery) ReserveForBroker() { d.flags.Or(forBroker) }
+
+// FromBroker reports whether the message comes from a broker, or from a client that stands in for one.
+func (d *Delivery) FromBroker() bool { return d.from.peer.Broker || d.from.Info().Waypoint }
 
 // Scheduled reports whether the message, or any message of a run (a batch), asks for a delay or for a delivery time in the
 // future. It is called before d is forwarded.

@@ -76,3 +76,83 @@ func TestDelay_FailsACommit(t *testing.T) {
 		in.WantIdle("the message is not delivered early")
 	})(t)
 }
+
+// A client that receives beside an out auto-link gets no message early, at whatever router it is.
+func TestDelay_ReachesNoClientBesideAnAutoLink(t *testing.T) {
+	for name, c := range map[string]struct {
+		section  config.Address
+		fallback bool
+		from     string
+	}{
+		"one router":    {from: "B"},
+		"other routers": {from: "E"},
+		"work queue":    {from: "A", section: config.Address{WorkQueue: true}},
+		"queued":        {from: "B", section: config.Address{WorkQueue: true, AcceptWhen: "queued"}},
+		"fallback":      {from: "B", section: config.Address{Fallback: true}, fallback: true},
+	} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			c.section.Prefix, c.section.Distribution = "news", config.Balanced
+			o := bubble.Options{Addresses: []config.Address{c.section}}
+			m := bubble.NewMesh(t, o, "A", "B").Line()
+			m.AddEdge(o, "E").Join(m.Router("A"))
+			m.Router("A").CreateAutoLink(config.AutoLink{Address: "news", ContainerID: "broker", Fallback: c.fallback})
+			in := m.Router("B").Receiver("in", "news", 0)
+			wait(11)
+			out := &relayClient{Peer: m.Router(c.from).Sender("out", "news"), outcomes: map[uint32]string{}}
+			wait(1)
+			out.Write(
+				peer.With(peer.Transfer(0, 0), scheduledFor(t, "news", "delay", int32(60_000))),
+				peer.With(peer.Transfer(0, 1), scheduledFor(t, "news", "delay", int32(60_000))),
+				peer.With(peer.Transfer(0, 2), scheduledFor(t, "news", "delay", int32(0))),
+				peer.With(peer.Settled(0, 3), scheduledFor(t, "news", "delay", int32(60_000))),
+			)
+			wait(1)
+			in.Write(peer.Flow(0, 0, 10))
+			wait(1)
+			out.wantOutcome(0, 1, "amqp:not-implemented")
+			lost := droppedAt(m.Router("A")) + droppedAt(m.Router("B")) + droppedAt(m.Router("E"))
+			if got := acceptTransfers(in); got != 1 || lost != 1 {
+				t.Errorf("%d messages have arrived, and %d count as lost; want 1 each", got, lost)
+			}
+		}))
+	}
+}
+
+func TestDelay_IsReleasedWhileItsBrokerMayBeUnknown(t *testing.T) {
+	for _, at := range []string{"A", "E"} {
+		t.Run(at, bubbles(func(t *testing.T) {
+			m := bubble.NewMesh(t, bubble.Options{}, "A", "B")
+			edge := m.AddEdge(bubble.Options{}, "E")
+			m.Router("B").Receiver("in", "q", 10)
+			out := &relayClient{Peer: m.Router(at).Sender("out", ""), outcomes: map[uint32]string{}}
+			out.Write(peer.With(peer.Transfer(0, 0), scheduledFor(t, "q", "delay", int32(1000))))
+			out.wantOutcome(0, 0, "released")
+
+			edge.Join(m.Router("A"))
+			m.Join("A", "B", 1)
+			m.Settle()
+			out.Write(peer.With(peer.Transfer(0, 1), scheduledFor(t, "q", "delay", int32(1000))))
+			out.wantOutcome(1, 1, "a waypoint or an out auto-link")
+		}))
+	}
+}
+
+// Qpid Dispatch does not announce its auto-links, so the address has to be a waypoint.
+func TestDelay_PassesToAWaypointAtQpidDispatch(t *testing.T) {
+	for waypoint, want := range map[bool]int{false: 1, true: 0} {
+		bubbles(func(t *testing.T) {
+			var o bubble.Options
+			if waypoint {
+				o = withAddresses(t, "address {\nprefix: q\nwaypoint: yes\n}\n")
+			}
+			r := bubble.NewMesh(t, o, "A").Router("A")
+			neighbor(t, r)
+			out := r.Sender("out", "q")
+			out.Write(peer.With(peer.Transfer(0, 0), scheduledFor(t, "q", "delay", int32(1000))))
+			shortly()
+			if rejected := len(out.All("disposition")); rejected != want {
+				t.Errorf("waypoint %v: %d messages are rejected, want %d", waypoint, rejected, want)
+			}
+		})(t)
+	}
+}

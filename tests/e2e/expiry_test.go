@@ -57,6 +57,7 @@ func (c timedMessage) message(to string, size int) *messaging.Message {
 var expiryOptions = bubble.Options{Addresses: []config.Address{
 	{Prefix: "t", Distribution: config.Topic},
 	{Prefix: "jobs", Distribution: config.Balanced, WorkQueue: true},
+	{Prefix: "queued", Distribution: config.Balanced, WorkQueue: true, AcceptWhen: "queued"},
 }}
 
 // inFrames returns the transfers of a delivery, with so many bytes each.
@@ -165,7 +166,7 @@ func TestExpiry_DoesNotStartAnewAtTheNextRouter(t *testing.T) {
 
 // A message that has expired is not delivered even to a receiver that has credit.
 func TestExpiry_BeforeTheArrival(t *testing.T) {
-	for to, outcome := range map[string]string{"q": "modified", "jobs": "sluice:job-expired"} {
+	for to, outcome := range map[string]string{"q": "modified", "jobs": "the message expired", "queued": "sluice:job-expired"} {
 		t.Run(to, bubbles(func(t *testing.T) {
 			r := bubble.New(t, expiryOptions)
 			in := r.Receiver("in", to, 10)
@@ -179,14 +180,31 @@ func TestExpiry_BeforeTheArrival(t *testing.T) {
 	}
 }
 
+func TestExpiry_BeforeTheArrivalAtAQueueWithoutWorkers(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, expiryOptions)
+		out := &relayClient{Peer: r.Sender("out", "queued"), outcomes: map[uint32]string{}}
+		out.Write(peer.With(peer.Transfer(0, 0), encoded(t, timedMessage{expires: -time.Hour}.message("queued", 1))))
+		wait(2)
+		out.wantOutcome(0, 0, "sluice:job-expired")
+	})(t)
+}
+
 func TestExpiry_BeyondTheEnvelopeIsRefused(t *testing.T) {
 	bubbles(func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{})
-		r.Receiver("in", "q", 10)
+		in := r.Receiver("in", "q", 10)
 		out := &relayClient{Peer: r.Sender("out", "q"), outcomes: map[uint32]string{}}
 		timed := timedMessage{name: strings.Repeat("s", 70_000), expires: time.Hour}
 		out.Write(inFrames(0, encoded(t, timed.message("q", 1)), 16_000)...)
 		out.wantOutcome(0, 0, "absolute-expiry-time")
+
+		// The upgrade step: a ttl makes the expiry time irrelevant.
+		timed.ttl = time.Hour
+		out.Write(inFrames(1, encoded(t, timed.message("q", 1)), 16_000)...)
+		if shortly(); len(payloads(in)) != 1 {
+			t.Error("a message with a ttl has not arrived")
+		}
 	})(t)
 }
 

@@ -7,8 +7,10 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/links"
+	"sluice/router/address"
 	"sluice/router/broker/routes"
 	"sluice/router/forward"
+	"sluice/router/forward/table"
 )
 
 // The router delays nothing itself, so it rejects a client's scheduled message unless that goes to a broker: through a link route, a
@@ -16,9 +18,6 @@ import (
 // relies on the delay, so the broker must have made the same offer on the message's link.
 
 const capDelayedDelivery amqp.Symbol = "DELAYED_DELIVERY"
-
-var errNoDelay = amqp.Errorf(amqp.CondNotImplemented, "a message with a delivery delay needs a link route to a broker that supports delays; "+
-	"to send it at once, remove the annotations x-opt-delivery-delay and x-opt-delivery-time")
 
 // Offer returns the desired capabilities that an anonymous link offers, which is at most DELAYED_DELIVERY, and records the
 // offer. C may be nil.
@@ -32,28 +31,39 @@ func (c *Links) Offer(desired []amqp.Symbol) []amqp.Symbol {
 
 // CheckDelay returns the reason why a message with these annotations cannot go from a client's link to the address to, which has no
 // link route, or nil if it can. C may be nil.
-func (c *Links) CheckDelay(table *routes.Table, link links.Info, to string, annotations []byte) *amqp.Error {
+func (c *Links) CheckDelay(known *routes.Table, addresses *table.Table, link links.Info, to string, annotations []byte) *amqp.Error {
 	promised := c != nil && c.offersDelay && link.Address == ""
-	if links.ScheduledIn(annotations) && (promised || !takesDelay(table, link, to)) {
-		return errNoDelay
+	if links.ScheduledIn(annotations) && (promised || delayOutcome(known, addresses, link, to).IsTerminal()) {
+		return links.ErrNoDelay
 	}
 	return nil
 }
 
-// takesDelay reports whether the delay of a message from the link to the address to is a broker's business. A client that stands in
-// for the broker of a waypoint has served the delay already.
-func takesDelay(table *routes.Table, link links.Info, to string) bool {
-	return link.Waypoint || table.IsQueue(to)
+// delayOutcome returns the outcome of a scheduled message from the link to the address to, or no state if the message may pass. A
+// client that stands in for the broker of a waypoint has served the delay already.
+func delayOutcome(known *routes.Table, addresses *table.Table, link links.Info, to string) messaging.DeliveryState {
+	passes, unknown := known.PassesDelays(to, func(name address.Address) bool {
+		a := addresses.Find(name)
+		return a != nil && a.Takes()
+	})
+	switch {
+	case passes, link.Waypoint:
+		return messaging.DeliveryState{}
+	case unknown:
+		return messaging.Released
+	}
+	return messaging.Rejected(links.ErrNoDelay)
 }
 
 // RejectEarly rejects the messages of a link that would be delivered before their time, and returns the rest. None of them has a link
-// route. Only the messages of clients are checked: a broker has served the delay, and another router has checked it.
-func RejectEarly(table *routes.Table, stats *forward.Stats, from *links.Receiver, batch []*links.Delivery) []*links.Delivery {
+// route. It releases those whose broker may still become known. Only the messages of clients are checked: a broker has served the
+// delay, and another router has checked it.
+func RejectEarly(known *routes.Table, addresses *table.Table, from *links.Receiver, batch []*links.Delivery) []*links.Delivery {
 	if p := from.Peer(); p.Router || p.Broker || p.Private {
 		return batch
 	}
-	return rejectScheduled(stats, batch, func(d *links.Delivery) bool {
-		return !takesDelay(table, from.Info(), cmp.Or(from.Info().Address, string(d.To())))
+	return dropScheduled(&addresses.Past, batch, func(d *links.Delivery) messaging.DeliveryState {
+		return delayOutcome(known, addresses, from.Info(), cmp.Or(from.Info().Address, string(d.To())))
 	})
 }
 
@@ -68,19 +78,22 @@ func (f *forwarder) rejectUnpromised(batch []*links.Delivery) []*links.Delivery 
 	if !f.of.offersDelay || f.waypoint != "" {
 		return batch
 	}
-	return rejectScheduled(&f.of.Table.Past, batch, func(*links.Delivery) bool { return true })
+	return dropScheduled(&f.of.Table.Past, batch, func(*links.Delivery) messaging.DeliveryState { return messaging.Rejected(links.ErrNoDelay) })
 }
 
-// rejectScheduled rejects the scheduled messages for which isEarly returns true, and returns the rest.
-func rejectScheduled(stats *forward.Stats, batch []*links.Delivery, isEarly func(*links.Delivery) bool) []*links.Delivery {
+// dropScheduled ends the scheduled messages for which outcomeOf returns an outcome, and returns the rest.
+func dropScheduled(stats *forward.Stats, batch []*links.Delivery, outcomeOf func(*links.Delivery) messaging.DeliveryState) []*links.Delivery {
 	for _, d := range batch {
-		if d.Scheduled() && isEarly(d) {
+		if d.Scheduled() && outcomeOf(d).IsTerminal() {
 			return slices.DeleteFunc(links.Singly(slices.Clone(batch)), func(d *links.Delivery) bool {
-				early := d.Scheduled() && isEarly(d)
-				if early {
-					stats.Drop(d, messaging.Rejected(errNoDelay))
+				if !d.Scheduled() {
+					return false
 				}
-				return early
+				outcome := outcomeOf(d)
+				if outcome.IsTerminal() {
+					stats.Drop(d, outcome)
+				}
+				return outcome.IsTerminal()
 			})
 		}
 	}

@@ -38,7 +38,7 @@ func (f *forwarder) parks() bool {
 
 // forwardPlain passes on messages for which there is no route, unless they have to wait for a broker.
 func (f *forwarder) forwardPlain(batch []*links.Delivery) {
-	batch = RejectEarly(f.of.Routes, &f.of.Table.Past, f.link, f.rejectUnpromised(batch))
+	batch = RejectEarly(f.of.Routes, f.of.Table, f.link, f.rejectUnpromised(batch))
 	if f.parks() {
 		batch = f.parkShared(batch)
 	}

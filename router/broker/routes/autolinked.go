@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/router/address"
 	"sluice/router/wire"
 )
 
@@ -43,6 +44,36 @@ func standsForMany(text string) bool { return text == anyAddress || strings.HasS
 // AutoLinked reports whether an address has an out auto-link at any router, or may have an unannounced one. It takes no lock.
 func (t *Table) AutoLinked(text string) bool {
 	return t.autoLinks.has(text) || t.HasSilentRouters(text)
+}
+
+// HasAutoLink reports whether some router has announced an out auto-link for an address. It takes no lock.
+func (t *Table) HasAutoLink(text string) bool { return t.autoLinks.has(text) }
+
+// PassesDelays reports whether clients may send scheduled messages to an address without a link route: it is a waypoint, or has
+// an out auto-link and suitable settings. If it does not, unknown says that it may have an auto-link of which this router has not
+// heard yet. The argument hasReceiver is asked only at an interior router.
+func (t *Table) PassesDelays(text string, hasReceiver func(address.Address) bool) (passes, unknown bool) {
+	name, may := t.queueName(text, nil)
+	if !may {
+		return false, false
+	}
+	rule := t.Treatment(name)
+	switch {
+	case !hasPhases(rule) && !rule.PassesDelays():
+		return false, false
+	case t.IsQueue(text):
+		return true, false
+	case t.Self.Edge:
+		return false, t.awaitsAutoLinks()
+	}
+	return false, t.Announce != nil && !hasReceiver(name) // the router of an auto-link announces it together with its receiver
+}
+
+// awaitsAutoLinks reports whether this edge router has no uplink, or has yet to learn the auto-links beyond it.
+func (t *Table) awaitsAutoLinks() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.autoLinks.connections[claimant{kind: uplinkRouter}] <= 0 || (t.beyond.partial && !t.autoLinks.has(anyAddress))
 }
 
 // HasSilentRouters reports whether a router that does not announce its auto-links, such as Qpid Dispatch, may serve an

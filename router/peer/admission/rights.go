@@ -63,7 +63,7 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 		}
 	}
 	if !ondemand.ChecksDelays(g.next) {
-		batch = ondemand.RejectEarly(g.of.router.Routes, &g.of.router.Table.Past, r, batch)
+		batch = ondemand.RejectEarly(g.of.router.Routes, g.of.router.Table, r, batch)
 	}
 	if len(batch) > 0 {
 		g.next.Forward(r, batch)

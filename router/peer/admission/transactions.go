@@ -150,7 +150,7 @@ func (t *transactions) CheckSend(link links.Info, m transaction.Envelope, local 
 		return false, t.errAtBroker(to, local)
 	}
 	if !t.client.peer.Broker {
-		refusal = t.client.onDemand.CheckDelay(t.client.router.Routes, link, to, m.Annotations)
+		refusal = t.client.onDemand.CheckDelay(t.client.router.Routes, t.client.router.Table, link, to, m.Annotations)
 	}
 	return address.IsReply(to), refusal
 }

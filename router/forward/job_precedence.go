@@ -185,6 +185,17 @@ func (a lockedAddress) queueBehindClaim(d *links.Delivery, by *transport.Conn) {
 	a.wait(&a.claims().line, newEntry(d), by)
 }
 
+// returnsBehindClaim puts a job back into the line of a stopping router if it has to wait, and reports whether it did. A neighbour has
+// refused the job, and the next one may take it.
+func (a lockedAddress) returnsBehindClaim(e entry, by *transport.Conn) bool {
+	if e.kind != ownedEntry || e.d.Len() > 1 || e.d.Round() == links.RoundFinal || !a.awaitsClaim(e.d) {
+		return false
+	}
+	e.d.Job().EndTurn(by)
+	a.putBack(&a.claims().line, []entry{e})
+	return true
+}
+
 // sweepClaims is the periodic work of an address for its own claim and those of other routers. The caller then matches the queues.
 func (a lockedAddress) sweepClaims(now int64) {
 	a.reviewOwnClaim(now)

@@ -252,6 +252,27 @@ func TestRestartOrder_UplinkChangesWithoutAStall(t *testing.T) {
 	}
 }
 
+// One neighbour is full, and the other takes the later job, which must not go to the worker meanwhile.
+func TestRestartOrder_RefusedJobKeepsItsPlace(t *testing.T) {
+	for _, full := range []string{"B", "C"} {
+		t.Run(full, func(t *testing.T) {
+			restartOrdered(t, "A-B-C-", entries, "", func(o *orderedRestart) {
+				o.submit("A", 60)
+				o.stop("A")
+				o.worker.router = "A"
+				o.start("A")
+				o.sleep(11 * time.Second)
+				o.submit("A", 1)
+				release := takeMemory(o.at(full).router)
+				o.stop("A")
+				release()
+				o.start("A")
+				o.wantOrder()
+			})
+		})
+	}
+}
+
 func TestRestartOrder_WorkerComesMuchLater(t *testing.T) {
 	for _, queue := range []string{entries, parcels} {
 		for _, workerAt := range []string{"E", "A"} {

@@ -55,6 +55,8 @@ type tuning struct {
 	// Two measurements of the delay from the arrival of a delivery to its outcome.
 	minDelay int64 // the minimum since the link was last idle; 0 if unknown
 	paused   pausedDelay
+
+	stall stallTimer
 }
 
 // A pausedDelay is the longest recent delay of an outcome that followed a pause, and the time until which it is valid.

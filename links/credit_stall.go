@@ -18,3 +18,18 @@ func (s *stallTimer) set(stalled bool, now int64) {
 		s.since = 0
 	}
 }
+
+// noteStalled records whether backpressure leaves the peer without credit. A link that has had no traffic keeps no such record.
+func (r *Receiver) noteStalled(stalled bool) {
+	if r.tuning != nil {
+		r.tuning.stall.set(stalled, r.Conn().Now)
+	}
+}
+
+// stalled returns the sum of the periods that have ended.
+func (r *Receiver) stalled() time.Duration {
+	if r.tuning == nil {
+		return 0
+	}
+	return r.tuning.stall.ended
+}

@@ -22,6 +22,10 @@ import (
 //
 // Connections that are open when a version changes stay open, because the overlay delivers the change beside them.
 
+// quickAttempts is how often a connector tries again after its shortest pause while a site catches up. That covers about two seconds, in
+// which the overlay can repeat a failed connection.
+const quickAttempts = 10
+
 // stragglerTimeout is how long a site that has caught up waits for the sites that are connected to it to do the same.
 const stragglerTimeout = 5 * time.Second
 

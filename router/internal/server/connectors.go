@@ -27,7 +27,7 @@ type connector struct {
 	// ownID says that the connector appends its name to the router's container-id, because the peer accepts each
 	// container-id only once and another connection already uses the router's.
 	ownID      atomic.Bool
-	behind     atomic.Bool // the last attempt has ended with a behindError, so the peer is there
+	behind     atomic.Int64 // how many of the latest attempts have ended with a behindError, so that the peer is there
 	pool       pool.Pool
 	remote     atomic.Value // string: the container-id of the latest peer
 	crlFailure atomic.Value // string: why the CRL exchange keeps failing, from enroll.Route.Report
@@ -127,11 +127,15 @@ func (s *Server) newConnector(tx *store.Tx, step store.Step[config.Connector]) (
 	}
 	if cfg.Role.BetweenRouters() {
 		c.Changed = s.ConnectorChanged
-		c.Brief = func(err error) bool { return isBehind(err) && !c.behind.Load() }
+		c.Brief = func(err error) bool { return isBehind(err) && c.behind.Load() < quickAttempts }
 		restarts := expectRestarts()
 		c.Expected = func(err error) bool {
-			c.behind.Store(isBehind(err))
-			return isBehind(err) || restarts(err)
+			if isBehind(err) {
+				c.behind.Add(1)
+				return true
+			}
+			c.behind.Store(0)
+			return restarts(err)
 		}
 	}
 	c.Serve = func(ctx context.Context, at listen.Place, peer listen.Peer) (bool, error) {

@@ -71,7 +71,7 @@ func (s *Server) followSite(ctx context.Context, c *connector) {
 		return
 	}
 	route := &enroll.Route{
-		Connected: func() bool { return c.Status().State == "SUCCESS" || c.behind.Load() },
+		Connected: func() bool { return c.Status().State == "SUCCESS" || c.behind.Load() > 0 },
 		Unneeded:  func() bool { return c.Status().State == "UNNEEDED" || c.Unneeded() != "" },
 		Report:    func(failure string) { c.crlFailure.Store(failure) },
 		Dialer: func() (listen.Dialer, string) {

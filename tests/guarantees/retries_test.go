@@ -517,5 +517,5 @@ func jobsThatTheRouterEndsAreNamed(f *fixture) {
 	f.wantGivenUp(3, "undeliverable")
 	f.send(s, 2, 100, traits{ttl: tick})
 	f.sleep(3 * sweepInterval)
-	f.wantGivenUp(5, "ttl")
+	f.wantGivenUp(5, "expired before a worker")
 }

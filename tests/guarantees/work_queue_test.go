@@ -290,7 +290,7 @@ func TestWorkQueue_ReloadCoversWaitingMessages(t *testing.T) {
 		job := f.send(f.newSender(), 1, 100, traits{ttl: time.Second})
 		f.unlocked(func() { f.near.router.ReloadWith(config.Address{Prefix: f.source, WorkQueue: true}) })
 		f.sleep(3 * time.Second)
-		f.wantRejected(job, "ttl")
+		f.wantRejected(job, "expired before a worker")
 	})
 }
 

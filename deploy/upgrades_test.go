@@ -24,6 +24,7 @@ func TestUpgradeRemediesLoad(t *testing.T) {
 		{"withoutReceiver", queue + "address: {prefix: q, waypoint: true, %s}"},
 		{"withoutReceiver", queue + "address: {prefix: q, ingressPhase: 0, egressPhase: 2, %s}"},
 		{"withoutReceiver", queue + "address: {prefix: q, %s}"},
+		{"waypoint", queue + "autoLink: {address: q, direction: in, connection: broker}\naddress: {prefix: q, %s}"},
 		{"distribution stallTimeoutSeconds wholeBytes workQueue", "address: {prefix: q, %s}"},
 		{"keepSubscriptionSeconds", "address: {prefix: q, distribution: topic, %s}"},
 		{"keepSubscriptionSeconds", "address: {pattern: '#', %s}"},

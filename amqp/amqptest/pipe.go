@@ -45,6 +45,8 @@ type half struct {
 
 	sendQueue bool // see SimulateSendQueue
 	lowWater  int
+
+	coalesces bool // see CoalesceReads
 }
 
 // traceWrite sees every write, with a place for the number of its direction. tests/replay replaces it.
@@ -86,12 +88,18 @@ func (e *End) Read(b []byte) (int, error) {
 	h := e.in
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for {
+	for waited := false; ; {
 		switch {
 		case h.broken:
 			return 0, net.ErrClosed
 		case h.read.passed():
 			return 0, os.ErrDeadlineExceeded
+		case h.coalesces && !waited && h.buf.Len() > 0 && h.buf.Len() < len(b):
+			waited = true
+			h.mu.Unlock()
+			time.Sleep(time.Nanosecond) // fake time advances once the writer has nothing more to do
+			h.mu.Lock()
+			continue
 		case h.buf.Len() > 0:
 			return h.take(b), nil
 		case h.ended:
@@ -151,6 +159,10 @@ func (e *End) Write(b []byte) (n int, err error) {
 		h.cond.Wait()
 	}
 }
+
+// CoalesceReads makes a Read in fake time return all that is written at the same instant, as far as it fits. The schedule then does
+// not decide where reads split the stream. Call it before the first Read.
+func (e *End) CoalesceReads() { e.in.coalesces = true }
 
 // Mute loses what is written from now on, as a peer seems to that has stopped.
 func (e *End) Mute() {

@@ -63,7 +63,7 @@ type session struct {
 
 // dial opens a connection. It does not wait for the router's answer.
 func (r *run) dial(name string, at site, role config.Role, desired ...amqp.Symbol) *conn {
-	socket, err := at.router.DialLink(role, &bubble.Link{RTT: at.rtt, Bandwidth: at.bandwidth, SocketBytes: at.socketBytes})
+	socket, err := at.router.DialLink(role, &bubble.Link{RTT: at.rtt, Bandwidth: at.bandwidth, SocketBytes: at.socketBytes, Coalesces: r.path.coalesces})
 	if err != nil {
 		r.Fatalf("%s cannot connect: %v", name, err)
 	}

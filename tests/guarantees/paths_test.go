@@ -32,6 +32,8 @@ type path struct {
 	exchangeAt string
 	// bandwidth is that between routers in bits per second; 0 for no limit.
 	bandwidth int64
+	// coalesces sets bubble.Link.Coalesces on all connections.
+	coalesces bool
 	// artemis has the broker name that product, and drain like it.
 	artemis bool
 	// ring also connects the two ends.
@@ -144,7 +146,7 @@ func (r *run) startRouters() {
 		asHub(&o)
 	}
 	mesh := bubble.NewMesh(r.T, o)
-	mesh.SetLink(&bubble.Link{RTT: r.rtt / time.Duration(len(ids)-1), Bandwidth: r.path.bandwidth})
+	mesh.SetLink(&bubble.Link{RTT: r.rtt / time.Duration(len(ids)-1), Bandwidth: r.path.bandwidth, Coalesces: r.path.coalesces})
 	for i, id := range ids {
 		add := mesh.Add
 		if isEdge(i) {

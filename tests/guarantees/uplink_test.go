@@ -57,11 +57,15 @@ func (r *run) wantServed(s *sender, w *worker) {
 func TestAnonymousAtEdgeIsHeldBack(t *testing.T) {
 	slow.Matrix(t, 5)
 	const offered = 20 << 20
+	// A router copies the first part of a message that a read splits. If the schedule chose those places, the copies would add
+	// anything up to a quarter.
+	up := upPath("E", "A")
+	up.coalesces = true
 	for name, attach := range upKinds {
 		for _, bytes := range []int{15_000, 100_000, 200_000} {
 			for _, presettled := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s/%d/presettled=%t", name, bytes, presettled), func(t *testing.T) {
-					executeWithoutLedger(t, cell{path: upPath("E", "A"), presettled: presettled}, func(r *run) {
+					executeWithoutLedger(t, cell{path: up, presettled: presettled}, func(r *run) {
 						healthy := r.worker(r.far, "other", 1000, 0)
 						slow, to := attach(r)
 						base, each, senders := buffers.InUse(), offered/bytes, 2
@@ -70,10 +74,8 @@ func TestAnonymousAtEdgeIsHeldBack(t *testing.T) {
 							s.shortFrames = true // the bound is for these; reads split full frames elsewhere, which takes up to 5% more
 							for i := range each {
 								sendTo(s, 1, bytes, to(i))
-								// Only the second sends in a burst. The schedule then decides where reads split its messages,
-								// and the copies of those parts add up to a quarter.
-								if nth == 0 {
-									r.sleep(0)
+								if nth == 0 { // the second sends in a burst
+									r.sleep(time.Microsecond)
 								}
 							}
 						}

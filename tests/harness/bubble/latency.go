@@ -19,6 +19,8 @@ type Link struct {
 	Bandwidth int64
 	// SocketBytes is the size of the socket buffers; 0 means 1 MiB.
 	SocketBytes int
+	// Coalesces calls amqptest.End.CoalesceReads at both ends of a direct pipe.
+	Coalesces bool
 
 	stalledUntil [2]atomic.Int64 // Unix nanoseconds, for bytes from the dialling end and to it
 	dropsUntil   atomic.Int64    // Unix nanoseconds
@@ -96,7 +98,12 @@ func (l *Link) Pipe() (a, b *amqptest.End) {
 	}
 	size := cmp.Or(l.SocketBytes, socketBytes)
 	if l.RTT == 0 && l.Bandwidth == 0 {
-		return amqptest.NewPipe(size)
+		a, b = amqptest.NewPipe(size)
+		if l.Coalesces {
+			a.CoalesceReads()
+			b.CoalesceReads()
+		}
+		return a, b
 	}
 	a, innerA := amqptest.NewPipe(size)
 	b, innerB := amqptest.NewPipe(size)

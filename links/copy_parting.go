@@ -6,7 +6,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/links/internal/settle"
+	"sluice/links/settle"
 )
 
 // Some settlements may only be a side effect of a consumer's departure, and precede its detach:

@@ -6,6 +6,7 @@ import (
 
 	"sluice/links"
 	"sluice/router/forward/precedence"
+	"sluice/router/forward/retry"
 )
 
 // This file maintains the claim of precedence that an interior router makes for the backlog of an ordered queue. job_precedence.go explains
@@ -127,7 +128,7 @@ func (a lockedAddress) surveyQueues(c *claims, add func(precedence.Groups, int64
 	for q := range a.queues {
 		for d := range q.deliveries {
 			rank := c.rankOf(d)
-			if rank == links.Unranked || q.round == links.RoundFinal {
+			if rank == links.Unranked || q.round == retry.Final {
 				continue
 			}
 			add(a.claimedGroups(d), rank)

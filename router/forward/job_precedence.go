@@ -7,6 +7,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/forward/precedence"
+	"sluice/router/forward/retry"
 )
 
 // This file keeps the order of a queue with singleActive or messageGroups through a planned stop (package precedence). It is the part of a
@@ -142,7 +143,7 @@ func (a lockedAddress) sortIntoLine(c *claims, fromQueues bool, by *transport.Co
 	var jobs []*links.Delivery
 	for q := range a.queues {
 		inLine := c.isLine(q)
-		if !inLine && (!fromQueues || q.round == links.RoundFinal) {
+		if !inLine && (!fromQueues || q.round == retry.Final) {
 			continue
 		}
 		q.entries.Remove(func(e *entry) bool {
@@ -188,7 +189,7 @@ func (a lockedAddress) queueBehindClaim(d *links.Delivery, by *transport.Conn) {
 // returnsBehindClaim puts a job back into the line of a stopping router if it has to wait, and reports whether it did. A neighbour has
 // refused the job, and the next one may take it.
 func (a lockedAddress) returnsBehindClaim(e entry, by *transport.Conn) bool {
-	if e.kind != ownedEntry || e.d.Len() > 1 || e.d.Round() == links.RoundFinal || !a.awaitsClaim(e.d) {
+	if e.kind != ownedEntry || e.d.Len() > 1 || attemptsOf(e.d).State() == retry.Final || !a.awaitsClaim(e.d) {
 		return false
 	}
 	e.d.Job().EndTurn(by)

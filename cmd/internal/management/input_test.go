@@ -10,7 +10,7 @@ var jsonInputs = map[string]string{
 	"\ufeff{\r\u00a0\"a\":\u00a0\"\\\"\u00a0\"}": "{\"a\":\"\\\"\u00a0\"}",
 	"\xff\xfe[\x001\x00]\x00":                    "[1]",
 	`[{"a":"a"},{"a":{"a":1}}]`:                  `[{"a":"a"},{"a":{"a":1}}]`,
-	`{"a":1,"a" :2}`:                             "given twice",
+	`{"a":1,"a" :2}`:                             "given twice, again at byte 8",
 	"\"gr\xf6\xdfe\"":                            "Latin-1",
 	strings.Repeat("[", 65):                      "nested more than 64",
 }

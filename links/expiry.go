@@ -23,19 +23,23 @@ const (
 )
 
 // heedExpiry sets the Deadline of a message whose envelope has been opened. The argument more says that the message is incomplete.
-// It returns an error if the expiry time of a client's message lies beyond the bytes that routers look at.
-func (d *Delivery) heedExpiry(more bool) *amqp.Error {
+// The result ready is false if more of a client's properties has to arrive first. It is an error if they are too large to read.
+func (d *Delivery) heedExpiry(more bool) (ready bool, refusal *amqp.Error) {
 	if d.header.TTL > 0 || d.format != 0 {
-		return nil
+		return true, nil
 	}
 	expiry, complete := d.scanExpiry()
-	limit := d.from.peer.envelope()
-	if !complete && (more || d.Size() > int64(limit)) && !d.from.peer.Router {
-		return amqp.Errorf(amqp.CondDecodeError, "the header, annotations and properties of the message exceed %d bytes, so the router cannot tell "+
-			"when it expires (absolute-expiry-time); move large values into the body or the application properties, or set a ttl", limit)
+	if !complete && !d.from.peer.Router {
+		switch limit := int64(d.propertiesLimit()); {
+		case more && d.Size() < limit:
+			return false, nil
+		case more, d.Size() > limit:
+			return true, amqp.Errorf(amqp.CondDecodeError, "the properties of the message exceed %d bytes, so the router cannot tell when it "+
+				"expires (absolute-expiry-time); move large values into the body or the application properties, or set a ttl", maxEnvelope)
+		}
 	}
 	if expiry.At == 0 {
-		return nil
+		return true, nil
 	}
 	switch lifetime := expiry.Lifetime(clock.Time(d.Arrived).UnixMilli()); {
 	case lifetime <= 0:
@@ -43,7 +47,16 @@ func (d *Delivery) heedExpiry(more bool) *amqp.Error {
 	case lifetime < maxLifetime:
 		d.Deadline = d.Arrived + lifetime*int64(time.Millisecond)
 	}
-	return nil
+	return true, nil
+}
+
+// propertiesLimit returns the offset up to which the expiry time is looked for. The properties have room of their own, because the
+// header and the annotations may use all of theirs.
+func (d *Delivery) propertiesLimit() int { return d.notes.section.to + d.from.peer.envelope() }
+
+// throughProperties borrows the beginning of a single message, up to propertiesLimit.
+func (d *Delivery) throughProperties() []byte {
+	return d.beginning(int(min(d.Size(), int64(d.propertiesLimit()))))
 }
 
 // scanExpiry is messaging.ScanExpiry for a single message. It copies the envelope only if that spans several frames.
@@ -57,7 +70,7 @@ func (d *Delivery) scanExpiry() (expiry messaging.Expiry, complete bool) {
 	if complete || whole {
 		return expiry, complete
 	}
-	head := d.head()
+	head := d.throughProperties()
 	return messaging.ScanExpiry(head[min(bare, len(head)):])
 }
 

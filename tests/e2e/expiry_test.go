@@ -208,6 +208,26 @@ func TestExpiry_BeyondTheEnvelopeIsRefused(t *testing.T) {
 	})(t)
 }
 
+// The annotations may use all of their 64 KiB. The properties then begin in a later frame, or span two.
+func TestExpiry_BehindTheLargestAnnotations(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{})
+		in := r.Receiver("in", "q", 10)
+		out := r.Sender("out", "q")
+		for id, expires := range []time.Duration{-time.Second, 0, time.Hour} {
+			m := timedMessage{name: strings.Repeat("s", 20_000), expires: expires}.message("q", 200_000)
+			m.MessageAnnotations = encoding.Map{{Key: amqp.Symbol("x-long"), Value: strings.Repeat("l", 64<<10-100)}}
+			for _, frame := range inFrames(uint32(id), encoded(t, m), 16_000) {
+				out.Write(frame)
+				shortly()
+			}
+			if arrived := len(payloads(in)) == 1; arrived != (expires >= 0) {
+				t.Errorf("expiry in %v: arrived = %t", expires, arrived)
+			}
+		}
+	})(t)
+}
+
 func TestExpiry_InATransaction(t *testing.T) {
 	bubbles(func(t *testing.T) {
 		n := localNetwork(t, localOptions(config.Limits{}))

@@ -176,7 +176,7 @@ func (r *rescue) observe(a *forward.Address, now time.Time) (*queue, situation) 
 		overdue:      q.queued+q.held > q.schedule(now.Add(-r.times.scaled(recallTime)), end).of(q.peak),
 		nearlyOnTime: q.queued+q.held <= ((1 + 3*q.allowed) / 4).of(q.peak),
 		progress:     q.queued+q.held+q.setAside+q.offers.gone() < q.peak,
-		leaving:      q.offeredAll && q.offers.gone() > 0,
+		leaving:      q.isLeaving(),
 		ordered:      rule.SingleActive || rule.Groups,
 		grouped:      rule.Groups,
 		outranked:    jobs.Outranked,
@@ -282,6 +282,7 @@ func (r *rescue) carryOut(p plan, now time.Time) fate {
 	case f.takeBack == all: // some jobs may be at a router that does not inherit them, or in a transaction
 		f.recall = !o.isPending() && now.Sub(q.takenBackAt) >= r.times.scaled(recallTime)/2
 	}
+	q.clearsLine = q.clearsLine || (f.takeBack == excess && f.offer == all)
 	f.recall = f.recall && q.demand > 0
 	return f
 }

@@ -31,6 +31,7 @@ type queue struct {
 	recalled      int  // those of them that were at another router, which may still deliver them
 	left          int  // jobs that another router was asked to inherit
 	offeredAll    bool // the latest offer was part of handing over the whole backlog
+	clearsLine    bool // the excess was taken back in order to hand over the whole backlog
 	passesBacklog bool
 	ofTenant      bool // some queued job has belonged to a tenant
 
@@ -90,6 +91,15 @@ func (q *queue) schedule(now, end time.Time) fraction {
 
 // isBehind reports whether more jobs are unfinished than the schedule allows.
 func (q *queue) isBehind() bool { return q.queued+q.prefetched > q.allowed.of(q.peak) }
+
+// isLeaving reports whether the whole backlog has begun to leave. That includes the time between taking jobs off the line to another
+// router and offering them. The queue may be on schedule again by then, but the line would be idle while it waited.
+func (q *queue) isLeaving() bool {
+	if q.offers.made == 0 {
+		return q.clearsLine && q.recalled > 0
+	}
+	return q.offeredAll && q.offers.gone() > 0
+}
 
 // keptQueued returns how many jobs stay queued when the excess leaves. With several workers, the queued jobs also have a schedule
 // of their own, so that the jobs which a hung worker holds do not drive them away from a healthy one.

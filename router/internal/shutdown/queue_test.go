@@ -25,3 +25,21 @@ func TestCount_IdleWorkersHideNoPrefetch(t *testing.T) {
 		t.Errorf("%d jobs count as prefetched, want 99", q.prefetched)
 	}
 }
+
+func TestIsLeaving_FromWhenJobsAreTakenOffTheLine(t *testing.T) {
+	for name, c := range map[string]struct {
+		queue queue
+		want  bool
+	}{
+		"nothing has happened":          {queue{}, false},
+		"taken off the line for offers": {queue{clearsLine: true, recalled: 59}, true},
+		"taken from a local worker":     {queue{clearsLine: true, takenBack: 59}, false},
+		"taken off for a reader":        {queue{recalled: 59}, false},
+		"offered and taken":             {queue{offeredAll: true, offers: offers{made: 1, taken: 59}}, true},
+		"offered and refused":           {queue{clearsLine: true, recalled: 59, offeredAll: true, offers: offers{made: 1}}, false},
+	} {
+		if got := c.queue.isLeaving(); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/amqp"
@@ -36,7 +37,9 @@ func newStartupNet(t *testing.T) startupNet {
 func (n startupNet) restart(id string) *bubble.Router {
 	wait(1)
 	n.Router(id).Stop()
-	return n.Router(id).Restart()
+	r := n.Router(id).Restart()
+	synctest.Wait() // Restart creates the connectors after the start, whereas a router with a file has them from the beginning
+	return r
 }
 
 // An earlyMessage says how a client publishes.

@@ -123,12 +123,21 @@ func succession(r *run, standbys int) {
 	for i, at := range r.routers {
 		r.readySender(site{router: at}, []string{serial, ""}[i%2])
 	}
+	crashes := map[*message]int{}
 	for range 100 {
 		for _, s := range r.senders {
 			sendTo(s, 12-len(s.unsettled)-len(s.backlog), 100, serial)
 		}
 		w := r.busyWorker()
-		pick(rng, []func(){w.close, w.conn.abort})()
+		// The router rightly gives up a job on which ten workers have crashed. The previous job's outcome may be lost in the crash.
+		current, previous := w.pending[0].message, w.received[len(w.received)-len(w.pending)-1]
+		if rng.IntN(2) == 0 || max(crashes[current], crashes[previous]) == 9 {
+			w.close()
+		} else {
+			crashes[current]++
+			crashes[previous]++
+			w.conn.abort()
+		}
 		r.sleep(pick(rng, []time.Duration{0, tick, propagation}))
 		hire()
 		r.sleep(0)

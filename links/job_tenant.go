@@ -63,9 +63,5 @@ func (c *Copy) appendTenant(out []byte, p *Peer) (_ []byte, items int) {
 
 // inheritTenant gives a single job that has been handed over the tenant that its annotation keyTenant does not state.
 func (d *Delivery) inheritTenant() {
-	var stated uint64
-	if d.notes.handover.kind() == handoverTenantJob {
-		stated = 1
-	}
-	d.Job().RaiseTenantDepth(d.from.peer.depthFrom(stated))
+	d.Job().RaiseTenantDepth(d.from.peer.depthFrom(0))
 }

@@ -114,7 +114,7 @@ func (a lockedAddress) surveyReports() {
 		return
 	}
 	result := c.reports.survey.advance(a, c.reports.asksRouters)
-	if result != nil && !result.Outdated && !a.hasOutdatedEdge() {
+	if result != nil {
 		c.reports = nil
 	}
 }

@@ -16,10 +16,8 @@ import (
 // A SurveyResult is the combined answer of the other routers.
 type SurveyResult struct {
 	Busy bool // a router has messages for this one (Control.HasMessagesFor)
-	// Complete says that all interior routers have answered. Qpid Dispatch and sluice 0.8 cannot.
+	// Complete says that all interior routers have answered. Qpid Dispatch cannot.
 	Complete bool
-	// Outdated says that a router of sluice 0.8 has answered, whose reports may follow its answer.
-	Outdated bool
 	// Postponed says that no router was asked, because too many surveys are open. The survey is repeated as if one were Busy.
 	Postponed bool
 }
@@ -74,17 +72,6 @@ func (c Control) SendingEdges() (sides []*links.Side) {
 	return sides
 }
 
-// hasOutdatedEdge reports whether an edge router of sluice 0.8 sends to the address. Its messages may follow its confirmation
-// without a report.
-func (a lockedAddress) hasOutdatedEdge() bool {
-	for r := range a.dests.sides.tracked().entries {
-		if peer := r.Peer(); peer.Sluice && !peer.Side.MakesJobs {
-			return true
-		}
-	}
-	return false
-}
-
 // HasMessagesFor answers the survey of another interior router. It reports whether messages wait for the receivers there or are on
 // their way to them, or may still come back from a previous single active receiver.
 func (c Control) HasMessagesFor(router string) bool {
@@ -98,7 +85,7 @@ func (c Control) HasMessagesFor(router string) bool {
 		return false
 	}
 	dest := a.dests.routers[i]
-	if dest.Load() > 0 || a.groups.waitFor(dest) || a.hasOutdatedEdge() {
+	if dest.Load() > 0 || a.groups.waitFor(dest) {
 		return true
 	}
 	if a.remote == nil {

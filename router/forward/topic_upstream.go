@@ -70,7 +70,7 @@ func (p *dispatcher) publishHandedOver(d *links.Delivery) {
 		p.r.Drop(d, messaging.Released)
 		return
 	}
-	to, _, _ := p.choose(d)
+	to, _ := p.choose(d)
 	if len(to) == 0 {
 		p.r.Drop(d, messaging.Accepted)
 		return

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"regexp"
 	"slices"
 
 	"sluice/amqp"
@@ -13,7 +12,7 @@ import (
 // with different numbers, the one with the higher number decides whether they can work together.
 const Protocol uint32 = 2 // 0.10
 
-// These are the capabilities that a router has offered since 0.8, which looks for each of them.
+// These are the capabilities that a router offers in its open frame.
 var (
 	// TrunkCapabilities are offered between interior routers.
 	TrunkCapabilities = []amqp.Symbol{CapSure, CapCredit, CapFilters, CapTurns, CapTethers, CapGone, CapHandover}
@@ -27,41 +26,22 @@ var (
 // extension of the previous release.
 func IsSluice(open *frames.Open) bool { return slices.Contains(open.OfferedCapabilities, CapSure) }
 
-// Is08 reports whether an open frame that CheckRelease accepts comes from a sluice router of 0.8.
-func Is08(open *frames.Open) bool {
-	_, hasProtocol := encoding.Lookup(open.Properties, string(PropProtocol))
-	return IsSluice(open) && !hasProtocol
-}
+// The oldest release that this one works with, and its Protocol. Releases before 0.9 send no protocol number.
+const (
+	oldestRelease         = "0.9"
+	oldestProtocol uint32 = 1
+)
 
-// CheckRelease returns the error with which to refuse a sluice router that is older than 0.8, and nil for any other peer.
-// Both operators read the error, so it names both routers; self is the ID of this one.
+// CheckRelease returns the error with which to refuse a sluice router that is older than the previous release, and nil for any
+// other peer. Both operators read the error, so it names both routers; self is the ID of this one.
 func CheckRelease(open *frames.Open, self string) *amqp.Error {
-	if !IsSluice(open) || !predates08(open) {
+	if !IsSluice(open) {
 		return nil
 	}
-	return amqp.Errorf(amqp.CondPreconditionFailed,
-		"router %.64q is older than sluice 0.8, and cannot work with router %.64q; upgrade it to 0.8 first", open.ContainerID, self)
-}
-
-// oldEdgeVersion matches exactly the versions that the releases 0.5 to 0.7 report, with or without +TIME.COMMIT.
-var oldEdgeVersion = regexp.MustCompile(`^0\.[5-7]\.0($|\+\d{14}\.)`)
-
-// predates08 reports whether the open frame of a sluice router shows that it is older than 0.8.
-//
-// Capabilities decide wherever they can, because an embedded router reports the version of its program, or none. Only the edge
-// routers of 0.5 to 0.8 offer the same capabilities, so these are told apart by their version.
-func predates08(open *frames.Open) bool {
-	if _, ok := encoding.Lookup(open.Properties, string(PropProtocol)); ok {
-		return false
+	value, _ := encoding.Lookup(open.Properties, string(PropProtocol))
+	if protocol, err := value.Uint(); err == nil && protocol >= oldestProtocol {
+		return nil
 	}
-	if _, isEdge := encoding.Lookup(open.Properties, string(PropInstance)); !isEdge {
-		return lacksAny(open, TrunkCapabilities)
-	}
-	value, _ := encoding.Lookup(open.Properties, "version")
-	version, _ := value.String()
-	return lacksAny(open, EdgeCapabilities) || oldEdgeVersion.Match(version)
-}
-
-func lacksAny(open *frames.Open, capabilities []amqp.Symbol) bool {
-	return slices.ContainsFunc(capabilities, func(c amqp.Symbol) bool { return !slices.Contains(open.OfferedCapabilities, c) })
+	return amqp.Errorf(amqp.CondPreconditionFailed, "router %.64q is older than sluice %s, and cannot work with router %.64q; upgrade it to %s first",
+		open.ContainerID, oldestRelease, self, oldestRelease)
 }

@@ -90,18 +90,16 @@ func (c routerConnection) meet(t *testing.T, other releasedRouter) (*peer.Peer, 
 	return p, open
 }
 
-const tooOld = `router "old" is older than sluice 0.8, and cannot work with router "new"; upgrade it to 0.8 first`
+const tooOld = `router "old" is older than sluice 0.9, and cannot work with router "new"; upgrade it to 0.9 first`
 
-func TestRouterProtocol_OnlyRoutersBefore08AreRefused(t *testing.T) {
+func TestRouterProtocol_OnlyRoutersBefore09AreRefused(t *testing.T) {
 	refused := []releasedRouter{
-		{1, "85a47b2be783", false}, {3, "devel", false}, {7, "0.7.0", false}, {7, "", false}, {7, "2.0.0", false},
-		{1, "devel", true}, {3, "f7196abefe3c", true}, {4, "", true}, {5, "0.5.0", true}, {6, "0.6.0", true},
-		{7, "0.7.0+20261201000000.2b2ed3429632.changed", true},
+		{1, "85a47b2be783", false}, {7, "0.7.0", false}, {8, "0.8.0", false}, {8, "", false}, {8, "2.0.0", false},
+		{1, "devel", true}, {7, "0.7.0", true}, {8, "0.8.0+20270101000000.b28b2d6b7b8c", true}, {8, "", true}, {8, "2.0.0", true},
 	}
 	admitted := []releasedRouter{
-		{0, "0.6.0", false}, {8, "0.8.0", false}, {8, "", false}, {8, "0.7.0", false}, {9, "0.9.0", false}, {10, "", false},
-		{0, "0.6.0", true}, {8, "0.8.0+20270101000000.b28b2d6b7b8c", true}, {8, "", true}, {8, "devel", true}, {8, "0.1.0", true},
-		{8, "0.6.3", true}, {8, "10.5.0", true}, {9, "0.7.0", true}, {9, "0.9.0", true}, {10, "", true}, {10, "0.10.0", true},
+		{0, "0.6.0", false}, {9, "0.9.0", false}, {9, "0.8.0", false}, {10, "", false}, {11, "", false},
+		{0, "0.6.0", true}, {9, "0.9.0", true}, {9, "0.8.0", true}, {10, "", true}, {11, "", true},
 	}
 	for _, way := range routerConnections {
 		for _, other := range slices.Concat(refused, admitted) {
@@ -131,13 +129,13 @@ func TestRouterProtocol_OnlyRoutersBefore08AreRefused(t *testing.T) {
 func TestRouterProtocol_EdgeRouterAtTheListenerForInteriorRouters(t *testing.T) {
 	bubbles(func(t *testing.T) {
 		r := interior(t, bubble.Options{})
-		r.DialInterior().Handshake(releasedRouter{8, "0.8.0", true}.open(t))
+		r.DialInterior().Handshake(releasedRouter{9, "0.9.0", true}.open(t))
 		wantRefusals(t, r)
 	})(t)
 }
 
 func TestRouterProtocol_RefusalIsAProblem(t *testing.T) {
-	old := releasedRouter{7, "0.7.0", false}
+	old := releasedRouter{8, "0.8.0", false}
 	wantClose := func(p *peer.Peer) {
 		p.Want("the router refuses an old router", "close ~amqp:precondition-failed")
 		p.Drop()
@@ -170,7 +168,7 @@ func TestRouterProtocol_Open(t *testing.T) {
 	const room = len("0.10.0+20270101000000.b28b2d6b7b8c.changed") + 64
 	for _, way := range routerConnections {
 		t.Run(way.name, bubbles(func(t *testing.T) {
-			_, open := way.meet(t, releasedRouter{8, "0.8.0", way.hasEdge})
+			_, open := way.meet(t, releasedRouter{9, "0.9.0", way.hasEdge})
 			value, _ := encoding.Lookup(open.Properties, "sluice.protocol")
 			if n, err := value.Uint(); err != nil || n != wire.Protocol {
 				t.Errorf("the protocol number is %d (%v), want %d", n, err, wire.Protocol)

@@ -1,9 +1,7 @@
 package guarantees
 
 import (
-	"bytes"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -394,53 +392,5 @@ func TestTenant_DeadLettersWaitForTheirAddress(t *testing.T) {
 		r.sleep(time.Minute)
 		r.unlocked(func() { r.far.router.ReloadWith(config.Address{Pattern: "*/" + dead, WorkQueue: true}) })
 		r.awaitReceived(timeout, 3, r.worker(r.far, "acme/"+dead, 100, 0))
-	})
-}
-
-// joinAs08 connects the edge router to the interior router again, through a proxy that hides from each what 0.8 does not send.
-func (r *run) joinAs08() {
-	hub := r.far.router
-	relay := func(to, from net.Conn) {
-		defer func() { _ = to.Close() }()
-		buffer := make([]byte, 1<<20)
-		for n, err := from.Read(buffer); err == nil; n, err = from.Read(buffer) {
-			b := buffer[:n]
-			for _, key := range []string{"sluice.protocol", "x-opt-qd.tenant"} {
-				b = bytes.ReplaceAll(b, []byte(key), []byte(key[:len(key)-1]+"_"))
-			}
-			if _, err := to.Write(b); err != nil {
-				return
-			}
-		}
-	}
-	r.unlocked(func() {
-		r.line[0].Cut()
-		r.near.router.Serve(config.Connector{Role: config.RoleEdge, Cost: 1}, func(edge net.Conn) {
-			if interior, err := hub.DialConn(config.RoleEdge, 0); err == nil {
-				go relay(edge, interior)
-				relay(interior, edge)
-			}
-		})
-	})
-	r.sleep(5 * time.Second)
-}
-
-// Between 0.8 and this release, the request to check the tenant stands for the tenant.
-func TestTenant_HandoverWith08(t *testing.T) {
-	executeWithoutLedger(t, tenantLine("E-A", "E"), func(r *run) {
-		r.joinAs08()
-		r.sendAsTenant("acme", "q", 3)
-		r.stopAllButLast()
-		r.wantDeadLettersAt("acme/q", "acme/"+dead, 3)
-	})
-}
-
-func TestTenant_InheritanceBy08Warns(t *testing.T) {
-	executeWithoutLedger(t, tenantLine("E-A", "E"), func(r *run) {
-		r.joinAs08()
-		edge := r.near.router
-		r.stopWithJobsElsewhere("acme/"+entries, workerTroubles["hangs"], func() { r.sendAsTenant("acme", entries, 5) })
-		r.wantLogged(edge, 1, "dead letters could leave", "jobs=5")
-		r.wantOnceInOrder(r.far, "acme/"+entries, 5)
 	})
 }

@@ -118,11 +118,10 @@ func TestSurvey(t *testing.T) {
 		answers map[string]int64
 		want    Confirmed
 	}{
-		"quiet":            {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet, "B": surveyQuiet}, Confirmed{Complete: true}},
-		"busy":             {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet, "B": surveyBusy}, Confirmed{Busy: true, Complete: true}},
-		"an older release": {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet, "B": 0}, Confirmed{Outdated: true}},
-		"Qpid Dispatch":    {[]string{"M"}, map[string]int64{"M": surveyQuiet}, Confirmed{}},
-		"a silent router":  {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet}, Confirmed{}},
+		"quiet":           {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet, "B": surveyQuiet}, Confirmed{Complete: true}},
+		"busy":            {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet, "B": surveyBusy}, Confirmed{Busy: true, Complete: true}},
+		"Qpid Dispatch":   {[]string{"M"}, map[string]int64{"M": surveyQuiet}, Confirmed{}},
+		"a silent router": {[]string{"M", "B"}, map[string]int64{"M": surveyQuiet}, Confirmed{}},
 	} {
 		s := confirmLine(t)
 		s.loses = func(_ *simNode, m *Message) bool {

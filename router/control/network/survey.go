@@ -50,7 +50,7 @@ func (n *Network) beginSurvey(now time.Time, s survey) {
 	n.confirmEdges(edges, done)
 	c.number++
 	c.surveys[c.number] = func(o mesh.Confirmed) {
-		result = forward.SurveyResult{Busy: o.Busy, Complete: o.Complete, Outdated: o.Outdated}
+		result = forward.SurveyResult{Busy: o.Busy, Complete: o.Complete}
 		done()
 	}
 	n.engine.Take(now, mesh.Confirm{Number: c.number, Survey: s.address.Key, Routers: slices.Sorted(maps.Keys(c.routers))})

@@ -12,7 +12,7 @@ import (
 // because an edge router that lies is still limited by its own tier.
 type Report struct{ Connection, User Usage }
 
-// reportedTotals is the number of totals in an encoded Report. Routers of 0.8 send no more.
+// reportedTotals is the number of totals in an encoded Report. It is part of the wire format.
 const reportedTotals = Memory + 1
 
 // Report returns the Report for the lightest client of an item. Links that no client has caused, such as auto-links, count

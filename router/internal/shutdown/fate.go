@@ -31,7 +31,6 @@ type situation struct {
 	outranked   bool // some of its jobs wait for the backlog of another router, so that no worker here finishes them
 	nearest     bool // the queue has the distribution closest
 	deadLetters bool // the queue's jobs are dead letters, and its workers are their readers
-	leaveTenant bool // the jobs belong to a tenant, and may go to a neighbour of 0.8 that does not know it
 }
 
 // A share is a part of the jobs.
@@ -77,10 +76,10 @@ func decide(s situation) fate {
 
 func (s situation) hasWorker() bool { return s.ownWorker || s.farWorker }
 
-// viaUplink reports whether the jobs of an edge router lose neither their workers nor their tenant by a handover.
+// viaUplink reports whether the jobs of an edge router keep their workers after a handover.
 func (s situation) viaUplink() bool {
 	prefersOwn := s.nearest && s.ownWorker
-	return s.edge && s.farWorker && !s.leaveTenant && !prefersOwn
+	return s.edge && s.farWorker && !prefersOwn
 }
 
 // prefersReader reports whether the reader comes before the neighbours. A router cannot tell a restart from the stop of the whole
@@ -105,9 +104,9 @@ func (s situation) mayWait() bool {
 }
 
 func (s situation) offer() share {
-	// A handover takes the jobs out of reach of the router's own workers, holds up later jobs at all routers, or moves their dead letters.
+	// A handover takes the jobs out of reach of the router's own workers or readers, or holds up later jobs at all routers.
 	// If the whole mesh stops, it also shortens the time of readers and distant workers.
-	hasCost := s.ownWorker || s.ordered || s.leaveTenant || s.deadLetters || (s.farWorker && s.stage < middle)
+	hasCost := s.ownWorker || s.ordered || s.deadLetters || (s.farWorker && s.stage < middle)
 	switch {
 	case !s.neighbour:
 		return none

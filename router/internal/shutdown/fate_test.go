@@ -14,7 +14,7 @@ func situationOf(t *testing.T, at stage, names string) situation {
 		"own": &s.ownWorker, "far": &s.farWorker, "reader": &s.reader,
 		"behind": &s.behind, "overdue": &s.overdue, "nearlyOnTime": &s.nearlyOnTime, "progress": &s.progress,
 		"congested": &s.congested, "leaving": &s.leaving, "small": &s.small,
-		"ordered": &s.ordered, "outranked": &s.outranked, "nearest": &s.nearest, "deadLetters": &s.deadLetters, "tenant": &s.leaveTenant,
+		"ordered": &s.ordered, "outranked": &s.outranked, "nearest": &s.nearest, "deadLetters": &s.deadLetters,
 	}
 	for name := range strings.FieldsSeq(names) {
 		if fields[name] == nil {
@@ -37,7 +37,6 @@ func TestDecide(t *testing.T) {
 		{early, "edge neighbour far own reader", offerAll},
 		{early, "edge neighbour searched far own reader congested", fate{offer: all, setAside: excess}},
 		{early, "edge neighbour searched far own nearest", keep},
-		{early, "edge neighbour searched far tenant", keep},
 		{early, "edge neighbour searched far ordered", keep},
 		{early, "edge neighbour searched far own ordered small outranked", offerAll},
 		{early, "edge neighbour searched far ordered reader behind", offerAll},
@@ -66,11 +65,10 @@ func TestDecide(t *testing.T) {
 		// No worker.
 		{early, "neighbour", keep},
 		{early, "neighbour searched small", offerAll},
-		{late, "neighbour searched tenant small", keep},
 		{early, "alone reader small", fate{setAside: all}},
 		{early, "neighbour searched reader small", keep},
 		{middle, "neighbour searched reader small", fate{setAside: all}},
-		{final, "neighbour own reader ordered tenant", offerAll},
+		{final, "neighbour own reader ordered", offerAll},
 
 		// A worker and a reader.
 		{early, "neighbour searched own reader behind", fate{setAside: excess}},

@@ -15,19 +15,12 @@ const askInterval = 50 * time.Millisecond
 // whether some jobs have no answer yet.
 func (r *rescue) leaveJobs(selects func(*queue) bool) (unanswered bool) {
 	isSelected := func(a links.Address) bool { return r.queues[a] != nil && selects(r.queues[a]) }
+	count := func(a links.Address, n int) { r.queues[a].left += n }
 	repeat := time.Since(r.askedAt) >= askInterval
 	if repeat {
 		r.askedAt = time.Now()
 	}
 	eachSender(r.state, func(s *links.Sender) {
-		count := func(a links.Address, n int, ofTenant bool) {
-			q := r.queues[a]
-			q.left += n
-			if ofTenant && s.Peer().IgnoresTenants && q.address.Control().Treatment().DeadLetter != "" {
-				q.ofTenant = true
-				q.offers.check.unchecked += n
-			}
-		}
 		unanswered = s.LeaveJobs(isSelected, repeat, count) || unanswered
 	})
 	return unanswered

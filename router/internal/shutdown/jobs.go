@@ -155,7 +155,6 @@ func (r *rescue) observe(a *forward.Address, now time.Time) (*queue, situation) 
 	}
 	q.bytes = jobs.QueuedBytes + jobs.HeldBytes
 	q.offerable = jobs.CanHandOver
-	q.ofTenant = q.ofTenant || jobs.OfTenant
 	reader := r.findReaders(q, now)
 	end := r.times.drain
 	if reader {
@@ -182,7 +181,6 @@ func (r *rescue) observe(a *forward.Address, now time.Time) (*queue, situation) 
 		outranked:    jobs.Outranked,
 		nearest:      rule.Distribution == forward.Closest,
 		deadLetters:  jobs.DeadLetter,
-		leaveTenant:  q.offers.check.waived,
 	}
 }
 
@@ -204,7 +202,6 @@ func (r *rescue) reviewOffers(now time.Time) {
 				stalled[p.heir] = true
 			}
 		}
-		o.waiveCheckIfStuck(len(r.neighbours))
 	}
 	if len(stalled) > 0 && len(r.neighbours) > 1 {
 		r.requeue(func(_ *links.Sender, _ *queue, heir *links.Hop) bool { return stalled[heir] }, keepsNone)
@@ -300,7 +297,7 @@ func (q *queue) offerOvertakesHeld(s situation) bool {
 
 // offer makes the queue's next offer.
 func (r *rescue) offer(q *queue, s situation, part share) {
-	b := batch{queue: q.address, bytes: q.bytes, ordered: s.ordered, ofTenant: q.ofTenant, lastChance: s.stage == final}
+	b := batch{queue: q.address, bytes: q.bytes, ordered: s.ordered, lastChance: s.stage == final}
 	if part == excess {
 		b.keep = q.keptQueued()
 		b.isExcess = true

@@ -37,8 +37,6 @@ type neighbour struct {
 	unanswered int       // offered jobs, of all queues
 	activeAt   time.Time // when it last made progress with them, or got the first of them
 
-	ignoresTenants bool // it runs 0.8 (tenant_check.go)
-
 	// As of the latest poll.
 	limit      int64     // for the unanswered bytes
 	spare      int64     // the bytes that its line can carry in time, besides the unanswered ones
@@ -49,12 +47,12 @@ type neighbour struct {
 // updateNeighbours returns the neighbours behind ways. The known ones keep their order, so that a queue stays with its neighbour.
 // New ones follow, the nearest first.
 func updateNeighbours(known []*neighbour, ways []*links.Way) []*neighbour {
-	ways = slices.DeleteFunc(slices.Clone(ways), func(w *links.Way) bool { return w.NewHeir(0, false) == nil })
+	ways = slices.DeleteFunc(slices.Clone(ways), func(w *links.Way) bool { return w.NewHeir(0) == nil })
 	known = slices.DeleteFunc(known, func(n *neighbour) bool { return !slices.Contains(ways, n.way) })
 	slices.SortStableFunc(ways, func(a, b *links.Way) int { return cmp.Compare(a.Conn.RTT(), b.Conn.RTT()) })
 	for _, w := range ways {
 		if !slices.ContainsFunc(known, func(n *neighbour) bool { return n.way == w }) {
-			known = append(known, &neighbour{way: w, window: firstWindow, ignoresTenants: w.IgnoresTenants()})
+			known = append(known, &neighbour{way: w, window: firstWindow})
 		}
 	}
 	return known

@@ -29,11 +29,10 @@ const (
 
 // An offer is a batch of jobs that a neighbour has not answered completely.
 type offer struct {
-	to      *neighbour
-	heir    *links.Hop
-	checked bool // the neighbour runs 0.8, and checks the tenant
-	extra   bool // it relieves a slow neighbour, so its refusal does not end a turn
-	turn    int  // in which it was made
+	to    *neighbour
+	heir  *links.Hop
+	extra bool // it relieves a slow neighbour, so its refusal does not end a turn
+	turn  int  // in which it was made
 
 	sent           int
 	jobBytes       int64 // on average
@@ -59,7 +58,6 @@ type offers struct {
 	resumeAt     time.Time
 
 	taken int // jobs, in all answered offers
-	check tenantCheck
 }
 
 // review ends the pending offers that have been answered. An offer is stalled if its neighbour has been silent for patience.
@@ -67,7 +65,7 @@ func (o *offers) review(now time.Time, neighbours []*neighbour, patience time.Du
 	o.pending = slices.DeleteFunc(o.pending, func(p *offer) bool {
 		taken, answered := p.poll(now, patience)
 		if answered {
-			o.count(p, taken)
+			o.taken += taken
 			o.turnAfter(p, taken == p.sent, now, neighbours)
 		}
 		return answered
@@ -93,11 +91,6 @@ func (p *offer) poll(now time.Time, patience time.Duration) (taken int, answered
 	return taken, answered
 }
 
-func (o *offers) count(p *offer, taken int) {
-	o.taken += taken
-	o.check.count(p, taken)
-}
-
 // turnAfter chooses the neighbour and the time for the offer that follows p.
 func (o *offers) turnAfter(p *offer, takenWhole bool, now time.Time, neighbours []*neighbour) {
 	switch {
@@ -121,7 +114,7 @@ func (o *offers) turnAfter(p *offer, takenWhole bool, now time.Time, neighbours 
 func (o *offers) abandon() {
 	for _, p := range o.pending {
 		taken, _ := p.heir.Handover()
-		o.count(p, taken)
+		o.taken += taken
 	}
 	o.pending = nil
 }
@@ -152,7 +145,6 @@ type batch struct {
 	isExcess bool
 	bytes    int64 // of the queue's unfinished jobs
 	ordered  bool
-	ofTenant bool // their dead letters must stay in a tenant
 }
 
 // needsRelief reports whether the queue should use the next neighbour besides n. That reorders its jobs, so an ordered queue does
@@ -203,8 +195,7 @@ func (o *offers) pendingAt(n *neighbour) (count int, isSpaced bool) {
 
 // send makes an offer to n. It reports false if the connection has ended, or the queue has no job to offer.
 func (o *offers) send(b batch, n *neighbour, extra, probes bool) bool {
-	checked := b.ofTenant && n.ignoresTenants && !o.check.waived
-	heir := n.way.NewHeir(o.made, checked)
+	heir := n.way.NewHeir(o.made)
 	if heir == nil {
 		return false
 	}
@@ -219,7 +210,7 @@ func (o *offers) send(b batch, n *neighbour, extra, probes bool) bool {
 	now := time.Now()
 	jobBytes := max(bytes/int64(sent), 1)
 	o.pending = append(o.pending, &offer{
-		to: n, heir: heir, checked: checked, extra: extra, turn: o.turn,
+		to: n, heir: heir, extra: extra, turn: o.turn,
 		sent: sent, jobBytes: jobBytes, answeredBefore: n.answered, madeAt: now, progressAt: now,
 	})
 	o.made++

@@ -33,7 +33,6 @@ type queue struct {
 	offeredAll    bool // the latest offer was part of handing over the whole backlog
 	clearsLine    bool // the excess was taken back in order to hand over the whole backlog
 	passesBacklog bool
-	ofTenant      bool // some queued job has belonged to a tenant
 
 	// As of the latest poll.
 	queued     int

@@ -51,7 +51,6 @@ func (s *shutdown) logUndelivered(unsettled map[string]int) {
 func (r *rescue) logSaved(log *zerolog.Logger) {
 	taken := make(map[string]int)
 	left := make(map[string]int)
-	outsideTenant := make(map[string]int)
 	setAside := make(map[string]int)
 	for a, q := range r.queues {
 		q.offers.abandon()
@@ -59,14 +58,9 @@ func (r *rescue) logSaved(log *zerolog.Logger) {
 		taken[name] += q.offers.taken
 		left[name] += q.left
 		setAside[name] += q.setAside
-		if q.ofTenant {
-			outsideTenant[name] += q.offers.check.unchecked
-		}
 	}
 	logCounts(log.Info, "jobs", taken, "unfinished jobs were handed over to a neighbouring router")
 	logCounts(log.Info, "jobs", left, "other routers were asked to keep the unfinished jobs that they had received")
-	logCounts(log.Warn, "jobs", outsideTenant,
-		"jobs of a tenant were handed over to a router of 0.8 that may not know the tenant, so their dead letters could leave it")
 	logCounts(log.Warn, "jobs", setAside, "unfinished jobs were set aside as dead letters with the reason shutdown")
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
+	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
 )
@@ -41,7 +42,7 @@ func TestCapabilitiesNameThePhase(t *testing.T) {
 
 // An uplink that has closed has no session, no control and no proxies to use.
 func TestClosedUplinkStaysOutOfUse(t *testing.T) {
-	u := &Uplink{Shared: new(Shared), active: true, closed: true}
+	u := &Uplink{Shared: new(Shared), peer: new(links.Peer), active: true, closed: true}
 	for range 3 {
 		u.has()
 		u.asks()

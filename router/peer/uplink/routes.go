@@ -23,8 +23,8 @@ import (
 // is asked whether its address is a link route: then the link goes on there. The other way
 // round it is told of the link routes that lead to containers here.
 //
-// The answer to a question is its outcome (wire/lookup.go). Qpid Dispatch and sluice 0.8 send a reply instead, and only to an edge
-// router that may also use their management.
+// The answer to a question is its outcome (wire/lookup.go). Qpid Dispatch sends a reply instead, and only to an edge router
+// that may also use its management.
 
 const (
 	askPatience = 3 * time.Second // for the answer to a question
@@ -96,7 +96,7 @@ func (s *Shared) Ask(client *transport.Conn, text string, sends bool, answer fun
 
 // ask sends a question. It is called under the lock of asking.
 func (u *Uplink) ask(id, text string, sends bool) error {
-	if u.makesJobs {
+	if u.peer.Sluice {
 		return u.lookup.Send(qd.AppendTracked(nil, text, sends), false, func(outcome messaging.DeliveryState) { u.answered(id, outcome) })
 	}
 	b, err := (&messaging.Message{
@@ -202,7 +202,7 @@ func (a *asking) tell(name string, active bool) {
 
 // attachAsking attaches the link for questions. An interior router that does not want it can do without.
 func (u *Uplink) attachAsking(core *transport.Session) (err error) {
-	if u.makesJobs {
+	if u.peer.Sluice {
 		u.lookup, err = attachRequests(core, wire.LookupTarget, links.ControlEvents{
 			Answered: func(a *frames.Attach) { u.beginLookups(core, slices.Contains(a.OfferedCapabilities, wire.CapManage)) },
 			Ended:    func(transport.CloseCause) { u.asksNoMore() },
@@ -265,7 +265,7 @@ func (u *Uplink) requestEvents() links.ControlEvents {
 		Answered: func(*frames.Attach) { u.asks() },
 		Ended: func(transport.CloseCause) {
 			u.managesNoMore()
-			if !u.makesJobs {
+			if !u.peer.Sluice {
 				u.asksNoMore()
 			}
 		},
@@ -276,7 +276,7 @@ func (u *Uplink) requestEvents() links.ControlEvents {
 func (u *Uplink) asks() {
 	u.asking++
 	needed := 3
-	if u.makesJobs { // questions get no replies
+	if u.peer.Sluice { // questions get no replies
 		needed = 2
 	}
 	if u.asking < needed || u.closed {
@@ -286,7 +286,7 @@ func (u *Uplink) asks() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.manager = u
-	if !u.makesJobs {
+	if !u.peer.Sluice {
 		a.up = u
 	}
 	a.tellAll()

@@ -106,14 +106,14 @@ func (t *pathFinder) routerStep(id string, edge bool, rtt int64, next trace.Arri
 	return s
 }
 
-// withUplink returns the destinations of an address, and reports whether the message is sent over the uplink. An edge router
+// withUplink returns the destinations of an address, with the uplink only if the message is sent over it. An edge router
 // has a link to its interior router only while the address has a sender, so withUplink adds the destination that such a link
 // would create. That destination has a Hop if the message would use the anonymous link.
-func (t *pathFinder) withUplink(state preview.Address, a *forward.Address, p passage) (dests []preview.Destination, goesUp bool) {
+func (t *pathFinder) withUplink(state preview.Address, a *forward.Address, p passage) (dests []preview.Destination) {
 	dests = state.Destinations
 	interior, _ := t.uplink()
 	if interior == "" || p.Via == trace.ViaInterior {
-		return dests, false
+		return dests
 	}
 	beyond := t.Shared.Table.Beyond
 	isUp := func(d preview.Destination) bool { return d.Side == beyond.Side() }
@@ -129,6 +129,7 @@ func (t *pathFinder) withUplink(state preview.Address, a *forward.Address, p pas
 	if p.Uplink != nil && p.Uplink.Refusal == "" {
 		told = *p.Uplink
 	}
+	var goesUp bool
 	switch {
 	case linked >= 0:
 		goesUp = true
@@ -140,13 +141,13 @@ func (t *pathFinder) withUplink(state preview.Address, a *forward.Address, p pas
 		goesUp = told.Receivers
 	}
 	if !goesUp {
-		return dests, false
+		return dests
 	}
 	if (told.Subscribed || state.Delegates) && a.Distribution != forward.Multicast { // the interior router chooses among all receivers
 		dests = nil
 	}
 	up.Farther = a.Distribution == forward.Closest && len(dests) > 0
-	return append(dests, up), true
+	return append(dests, up)
 }
 
 // noReceiverHint returns a clause that explains why an address has no receiver, or "" if this router knows no reason.

@@ -15,7 +15,7 @@ import (
 // makesJobs reports whether this is an edge router that makes jobs for some of the subscriptions, and tells its interior router so.
 func (t *pathFinder) makesJobs(matched []preview.Subscription) bool {
 	isNamed := func(s preview.Subscription) bool { return s.Spec.Share != "" }
-	return t.Shared.Identity.Edge && !t.Shared.Table.Topics.Delegates() && slices.ContainsFunc(matched, isNamed)
+	return t.Shared.Identity.Edge && slices.ContainsFunc(matched, isNamed)
 }
 
 // subscription fills in the step of the subscription with the hidden address a, at the router that publishes the message.

@@ -114,7 +114,7 @@ func (t *pathFinder) arrive(s *trace.Step, p passage) {
 func (t *pathFinder) enter(s *trace.Step, p passage) {
 	if interior, _ := t.uplink(); interior != "" && p.Uplink == nil && !reserved.Name(t.name(p)) {
 		s.Next = &trace.Arrival{Router: interior, Via: trace.ViaLookup, From: t.id(), To: p.To, Phase: p.Phase, Then: &p.Arrival}
-		s.Next.JobsMade = t.makesJobs(t.Shared.Table.Preview(t.name(p), true).Preview().Subscriptions(nil, false, false))
+		s.Next.JobsMade = t.makesJobs(t.Shared.Table.Preview(t.name(p), true).Preview().Subscriptions(nil, false))
 		return
 	}
 	if p.Via != trace.ViaBroker && t.linkRoute(s, p) {
@@ -192,7 +192,7 @@ func (t *pathFinder) answerLookup(s *trace.Step, p passage) {
 	up.Routed, _ = t.Shared.Routes.Lookup(p.To, true)
 	from, a := links.Provenance{Side: side}, t.Shared.Table.Preview(name, true).Preview()
 	up.Subscribed = a.Publishes(side)
-	up.Receivers = a.State(from).Reaches || len(a.Subscriptions(side, p.JobsMade, false)) > 0
+	up.Receivers = a.State(from).Reaches || len(a.Subscriptions(side, p.JobsMade)) > 0
 	up.Fallback = t.Shared.Table.Preview(name.WithPhase(address.PhaseFallback), true).Preview().State(from).Reaches
 	s.Next = p.Then
 	s.Next.Uplink = up
@@ -324,10 +324,10 @@ func (t *pathFinder) address(s *trace.Step, a *forward.Address, p passage) {
 		from.Side = nil // the edge router has delegated the choice, so its receivers compete too
 	}
 	state := v.State(from)
-	dests, goesUp := t.withUplink(state, a, p)
+	dests := t.withUplink(state, a, p)
 	var subscriptions []preview.Subscription
 	if p.Via != trace.ViaInterior {
-		subscriptions = v.Subscriptions(p.from.Side, p.JobsMade, goesUp && t.Shared.Table.Topics.Delegates())
+		subscriptions = v.Subscriptions(p.from.Side, p.JobsMade)
 	}
 	p.JobsMade = t.makesJobs(subscriptions)
 	s.Waiting, s.WaitReasons = state.Waiting, t.waitReasons(a)

@@ -23,14 +23,13 @@ vhost:
 `
 	)
 	withPrevious(t, func(t *testing.T, _, current version) {
-		// Later releases refuse to apply these rules.
+		// Only 0.8 can store these rules, because later releases refuse to apply them.
 		old := releases[slices.IndexFunc(releases, func(r *release) bool { return r.number == "0.8" })].version(t)
 		for _, c := range []struct {
-			command                                    version // which applies the rules at the release's router
 			problem, local, unsafe, refusal, corrected string
 		}{
-			{current, "ignored-vhosts", "", "vhost: {hostname: a}", "enableVhostPolicy is not set", "vhost: {hostname: a}\npolicy: {enableVhostPolicy: false}"},
-			{old, "unconfined-tenant", tokens, fmt.Sprintf(tenants, "staff"), `the group "staff"`, fmt.Sprintf(tenants, "beta-staff")},
+			{"ignored-vhosts", "", "vhost: {hostname: a}", "enableVhostPolicy is not set", "vhost: {hostname: a}\npolicy: {enableVhostPolicy: false}"},
+			{"unconfined-tenant", tokens, fmt.Sprintf(tenants, "staff"), `the group "staff"`, fmt.Sprintf(tenants, "beta-staff")},
 		} {
 			t.Run(c.problem, func(t *testing.T) {
 				home := t.TempDir()
@@ -39,7 +38,7 @@ vhost:
 				writeFile(t, home, "unsafe.yaml", c.unsafe)
 				writeFile(t, home, "corrected.yaml", c.corrected)
 				site := harness.Start(t, text, harness.Executable(old.binary))
-				c.command.run(t, home, "mesh apply unsafe.yaml --dir paris")
+				old.run(t, home, "mesh apply unsafe.yaml --dir paris")
 				site.Stop()
 
 				site = harness.Start(t, text)

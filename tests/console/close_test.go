@@ -57,7 +57,7 @@ func TestCloseAfterARestartClosesNobody(t *testing.T) {
 	}
 }
 
-// Qpid Dispatch and sluice 0.8 number their connections from 1 after each restart.
+// Qpid Dispatch numbers its connections from 1 after each restart.
 func TestCloseRecognizesAReusedNumber(t *testing.T) {
 	port := harness.FreePort(t)
 	web := harness.FreePort(t)

@@ -41,7 +41,7 @@ func TestLasting(t *testing.T) {
 	}
 }
 
-// With keepSubscriptionSeconds: 0, a subscription ends with its last worker as it did in 0.8, and the checks must notice that.
+// With keepSubscriptionSeconds: 0, a subscription ends with its last worker, and the checks must notice that.
 func TestLasting_FailsIfNothingIsKept(t *testing.T) {
 	missing := map[serviceKind]bool{sharedService: true, durableService: true, sharedDurableService: true}
 	for seed := 0; seed < 100 && len(missing) > 0; seed++ {

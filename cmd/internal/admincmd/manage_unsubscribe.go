@@ -63,8 +63,6 @@ func (m *managing) unsubscribe(ctx context.Context) error {
 		return errors.New(management.Printable(strings.TrimPrefix(refused.Description, "Bad Request: ")))
 	case hasStatus(err, 404):
 		return fmt.Errorf("the subscription %s has already ended", management.Printable(s.name))
-	case hasStatus(err, 501):
-		return fmt.Errorf("router %s cannot end subscriptions, because it runs an older release; ask another router", router.id)
 	case err != nil:
 		return err
 	}

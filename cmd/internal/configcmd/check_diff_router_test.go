@@ -188,17 +188,16 @@ func TestDiffOfAnOmittedDistribution(t *testing.T) {
 	}
 }
 
-// Sluice 0.8 reports wholeBytes: 0 whether or not its file has the setting.
+// Qpid Dispatch has no wholeBytes, and streams all large messages.
 func TestDiffOfAnOmittedWholeBytes(t *testing.T) {
 	for _, c := range []struct {
 		setting string
-		running []any // wholeBytes, and the two attributes for omissions if the router has them
+		running []any // wholeBytes, and the two attributes for omissions; none for Qpid Dispatch
 		changes int
 	}{
-		{"", []any{0}, 0},
-		{"wholeBytes: 0", []any{0}, 0},
-		{"", []any{4 << 20}, 1},
-		{"wholeBytes: 4Mi", []any{0}, 1},
+		{"", nil, 0},
+		{"wholeBytes: 0", nil, 0},
+		{"wholeBytes: 4Mi", nil, 1},
 		{"", []any{4 << 20, true, true}, 0},
 		{"wholeBytes: 0", []any{0, false, true}, 0},
 		{"wholeBytes: 0", []any{4 << 20, true, true}, 1},
@@ -206,7 +205,10 @@ func TestDiffOfAnOmittedWholeBytes(t *testing.T) {
 		{"", []any{0, false, true}, 1},
 	} {
 		t.Run(fmt.Sprint(c.setting, c.running), func(t *testing.T) {
-			row := append([]any{"2", "a", int64(c.running[0].(int))}, c.running[1:]...)
+			row := []any{"2", "a"}
+			if c.running != nil {
+				row = append(row, int64(c.running[0].(int)), c.running[1], c.running[2])
+			}
 			attributes := []string{"identity", "prefix", "wholeBytes", "wholeBytesOmitted", "distributionOmitted"}
 			agents := dispatchRouter(t, map[string]*agenttest.Table{
 				"router":                {Attributes: []string{"identity", "id"}, Rows: [][]any{{"1", "R"}}},
@@ -265,7 +267,7 @@ func TestDiffOfClientDefaults(t *testing.T) {
 	}
 }
 
-// Qpid Dispatch and sluice 0.8 have other defaults for clients, which a reload does not change.
+// Qpid Dispatch has other defaults for clients, which a reload does not change.
 func TestDiffOfFormerClientDefaults(t *testing.T) {
 	for _, c := range []struct {
 		attribute string

@@ -63,8 +63,8 @@ func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (
 	return running, managed, digests, nil
 }
 
-// adoptOmissions makes running omit an attribute where cfg does, if running has the default of Qpid Dispatch and sluice 0.8.
-// Those routers report that value whether or not their file names it, and treat both alike.
+// adoptOmissions makes running omit an attribute where cfg does, if running has the default of Qpid Dispatch.
+// That router reports the value whether or not its file names it, and treats both alike.
 func adoptOmissions(running, cfg *config.Config) {
 	inCommon(running.Addresses, cfg.Addresses, func(a *config.Address) string { return a.Match.String() }, func(old, now *config.Address) {
 		old.DistributionOmitted = old.Distribution == config.Balanced && now.DistributionOmitted

@@ -191,7 +191,6 @@ func (p *publication) publish(next *config.Mesh) error {
 	if i := slices.IndexFunc(answers, func(a enroll.SiteAnswer) bool { return a.Newest > draft.Base }); i >= 0 && !c.Bool("force") {
 		return fmt.Errorf("site %q has the newer version %d, which this site is fetching; look at it with \"sluice mesh show\", and repeat the command, with --force if it never arrives", answers[i].Site, answers[i].Newest)
 	}
-	draft.Unchecked = slices.ContainsFunc(answers, func(a enroll.SiteAnswer) bool { return a.Reach == enroll.Answered && !a.Checked })
 	r.Version, r.Changed = draft.Base, !next.Equal(p.current)
 	r.addPreview(p.current, next, answers)
 	r.addValues(p.current, next)

@@ -50,7 +50,7 @@ func (l *Look) failUnreachable(ctx context.Context, routers []Router) {
 	}
 }
 
-// noteStopped names the routers that have shut down cleanly. Qpid Dispatch and sluice 0.8 keep no such record.
+// noteStopped names the routers that have shut down cleanly. Qpid Dispatch keeps no such record.
 func (l *Look) noteStopped(ctx context.Context, routers []Router) {
 	answers := make([][]Record, len(routers))
 	errs := make([]error, len(routers))

@@ -34,7 +34,7 @@ func TestQueuesNeedEveryQuery(t *testing.T) {
 	}
 }
 
-// An empty list of problems is an all-clear only if every router has also said whom it misses, or is too old to say so.
+// An empty list of problems is an all-clear only if every router has also said whom it misses, or is Qpid Dispatch, which cannot.
 func TestAllClearNeedsEveryQuery(t *testing.T) {
 	o := Options{View: Problems, Scope: wholeMesh{}}
 	router := func(current bool) *agenttest.Agent {
@@ -56,13 +56,6 @@ func TestAllClearNeedsEveryQuery(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestUnreachableSiteIsAbsent(t *testing.T) {
-	a := queueRouter()
-	a.Tables["problem"] = rows(map[string]any{"kind": "unreachable-site", "subject": "Z"}, map[string]any{"kind": "crash", "subject": "Y"})
-	ids, err := readAbsent(t.Context(), Router{Node: a})
-	sameValues(t, "absent", "[Z] <nil>", fmt.Sprint(ids, err))
 }
 
 func TestDiagnoseReportsAFailedQuery(t *testing.T) {

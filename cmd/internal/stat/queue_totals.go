@@ -3,7 +3,6 @@ package stat
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -39,16 +38,12 @@ var sectionQuery = management.Query{
 
 // subscriptionQuery reads the named subscriptions, which are work queues even while they have no traffic.
 var subscriptionQuery = management.Query{
-	Type: schema.Prefix + "subscription", Wanted: []string{"key", "kind", "lifetime"},
+	Type: schema.Prefix + "subscription", Wanted: []string{"key", "kind"},
 	Selection: management.Selection{Where: []management.Condition{{Attributes: []string{"kind"}, In: []string{"shared"}}}},
 }
 
 // unreachableQuery reads the routers that a router misses at this moment.
 var unreachableQuery = management.Query{Type: schema.Prefix + "router", Attributes: []string{"unreachableRouters"}}
-
-// absenceQuery reads the problems that name a router which has dropped out of the mesh. They can take 20 s to appear, but
-// sluice 0.8 lacks the attribute of unreachableQuery.
-var absenceQuery = management.Query{Type: schema.Prefix + "problem", Wanted: []string{"kind", "subject"}}
 
 // An addressTotal is the sum of one address over all routers. It is also kept for an address that is no work queue, because
 // a later router may say that it is one.
@@ -190,7 +185,7 @@ func readQueues(ctx context.Context, r Router, words []string, findAbsent bool) 
 		return nil, err
 	}
 	for _, s := range subscriptions {
-		if name, ok := measure.SubscriptionSource(s.text("key")); ok && s.text("lifetime") != "" { // in sluice 0.8 it is no work queue
+		if name, ok := measure.SubscriptionSource(s.text("key")); ok {
 			report.named = append(report.named, name)
 		}
 	}
@@ -204,18 +199,8 @@ func readQueues(ctx context.Context, r Router, words []string, findAbsent bool) 
 // readAbsent returns the IDs of the routers that r misses.
 func readAbsent(ctx context.Context, r Router) (ids []string, err error) {
 	self, err := readAll(ctx, r, unreachableQuery)
-	var refused *management.StatusError
-	if unknown := errors.As(err, &refused) && refused.Code == 404; err != nil && !unknown {
-		return nil, err
-	}
 	for i := range self {
 		ids = append(ids, self[i].texts("unreachableRouters")...)
-	}
-	problems, err := readAll(ctx, r, absenceQuery)
-	for _, p := range problems {
-		if kind := measure.ProblemKind(p.text("kind")); kind == measure.LostRouter || kind == measure.UnreachableSite {
-			ids = append(ids, p.text("subject"))
-		}
 	}
 	return ids, err
 }

@@ -13,7 +13,7 @@ func queueRouter(figures ...any) *agenttest.Agent {
 	a := sluice()
 	a.Tables["router.config.address"] = rows(map[string]any{"prefix": "jobs", "workQueue": true, "deadLetterAddress": "failed"})
 	a.Tables["traffic"] = rows(like(map[string]any{"address": "jobs"}, figures...))
-	a.Tables["problem"] = rows(map[string]any{"kind": "crash"})
+	a.Tables["router"] = rows(map[string]any{"unreachableRouters": []any{}})
 	return a
 }
 
@@ -30,7 +30,7 @@ func TestQueueTotals(t *testing.T) {
 	unconfigured := queueRouter("retrying", 0, "receivers", 1, "unsettled", 2)
 	unconfigured.Tables["router.config.address"] = rows(map[string]any{"prefix": "news"})
 	bereaved := queueRouter("receivers", 1, "unsettled", 2)
-	bereaved.Tables["problem"] = rows(map[string]any{"kind": "lost-router", "subject": "Z"})
+	bereaved.Tables["router"] = rows(map[string]any{"unreachableRouters": []any{"Z"}})
 	for _, test := range []struct {
 		name    string
 		routers []*agenttest.Agent
@@ -51,7 +51,7 @@ func TestQueueTotals(t *testing.T) {
 				"failed: router B: this router does not report its work queues\n",
 		},
 		{
-			"a router of 0.8 reports a lost router only as a problem", []*agenttest.Agent{bereaved},
+			"a lost router may have the other jobs", []*agenttest.Agent{bereaved},
 			heading + "jobs         0            2         0        1      0s             0  failed\n" +
 				"note: only the queues, jobs and workers at router A are counted\n" +
 				`failed: router Z cannot be reached; see "sluice stat problems --all"` + "\n",

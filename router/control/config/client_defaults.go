@@ -5,7 +5,7 @@ import "time"
 // The default idle timeouts. Some client libraries send no heartbeats while the application works, and a hidden browser tab
 // sends only one a minute.
 const (
-	// RouterIdleTimeout is for routers and brokers. Qpid Dispatch and sluice 0.8 use it for clients too.
+	// RouterIdleTimeout is for routers and brokers. Qpid Dispatch uses it for clients too.
 	RouterIdleTimeout  = 16 * time.Second
 	clientIdleTimeout  = 60 * time.Second
 	browserIdleTimeout = 150 * time.Second

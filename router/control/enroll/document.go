@@ -45,8 +45,8 @@ type documentPayload struct {
 	Content     json.RawMessage `json:"content"`            // see config.Mesh
 	Users       []string        `json:"users,omitempty"`    // the user names, which no site or client may take
 	UsersDigest []byte          `json:"usersDigest,omitempty"`
-	// Checked says that the routers that previewed the document refuse unsafe access rules. It is false if one of them ran 0.8 or
-	// earlier, and a site must then start with the document whatever its rules are.
+	// Checked says that the routers that previewed the document refuse unsafe access rules. It is false in a stored document
+	// that a site of 0.8 or earlier has previewed. A site must start with such a document whatever its rules are.
 	Checked bool `json:"checked,omitempty"`
 }
 

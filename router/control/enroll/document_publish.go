@@ -11,7 +11,6 @@ import (
 type Draft struct {
 	Base      int64 // the version that it replaces; 0 for the first
 	Rollback  bool  // it restores the content of the version before Base
-	Unchecked bool  // a site of 0.8 has answered the preview, and may run with access rules that this release refuses
 	Content   json.RawMessage
 	Users     []string
 	Verifiers []byte
@@ -48,7 +47,7 @@ func (d Dir) Publish(draft Draft) (version int64, err error) {
 		}
 		version = nextVersion(draft.Base, time.Now())
 		payload := documentPayload{
-			Version: version, Previous: draft.Base, Rollback: draft.Rollback, Checked: !draft.Unchecked,
+			Version: version, Previous: draft.Base, Rollback: draft.Rollback, Checked: true,
 			Content: draft.Content, Users: draft.Users, UsersDigest: usersDigest(draft.Verifiers),
 		}
 		doc, err := a.signDocument(payload, draft.Verifiers)

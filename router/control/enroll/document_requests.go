@@ -56,7 +56,7 @@ type SiteAnswer struct {
 	Reach Reach  `json:"reach"`
 	DocumentStatus
 	Preview
-	Checked  bool     `json:"checked,omitempty"`  // the preview would have refused unsafe access rules; 0.8 does not
+	Checked  bool     `json:"checked,omitempty"`  // the preview would have refused unsafe access rules
 	Omitted  int      `json:"omitted,omitempty"`  // lines that did not fit
 	Reattach []string `json:"reattach,omitempty"` // the result of Configurable.StaleAddresses
 }
@@ -69,7 +69,18 @@ type statusRequest struct {
 // Preview asks every site what a draft would do. The Failure of an answer says why that site would refuse the draft.
 func (d Dir) Preview(ctx context.Context, draft Draft) ([]SiteAnswer, error) {
 	replies, err := d.Ask(ctx, overlay.Request{Kind: previewKind, To: overlay.ToAll, Body: draft.Content, Secret: draft.Verifiers})
-	return answersOf(replies), err
+	return previewsOf(replies), err
+}
+
+// previewsOf is like answersOf, but counts a preview as failed unless it has checked the access rules.
+func previewsOf(replies []overlay.Reply) []SiteAnswer {
+	answers := answersOf(replies)
+	for i := range answers {
+		if a := &answers[i]; a.Reach == Answered && !a.Checked {
+			a.Reach, a.Failure = Failed, "the site is older than sluice 0.9; upgrade it to 0.9 first"
+		}
+	}
+	return answers
 }
 
 // Await returns each site's status once it has applied or refused a version, or after a few seconds.

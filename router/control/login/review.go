@@ -31,7 +31,7 @@ type Record struct {
 	Socket    string `json:"socket,omitempty"`
 	UsersFile string `json:"usersFile,omitempty"`
 
-	// Entry is nil for a connector, and in the records of a 0.8 router, whose reloads do not check it.
+	// Entry is nil for a connector.
 	Entry *Entry `json:"entry,omitempty"`
 
 	// The peer's certificates, if it has any, and the name of the sslProfile that applies to them.

@@ -19,7 +19,7 @@ func RootCauses(sorted []*Report) (roots []*Report) {
 	explained := explainedCauses(sorted)
 	listed := make(map[string]bool)
 	for _, r := range sorted {
-		if r.IsPartial() {
+		if r.Partial {
 			listed[r.cause()] = true
 		}
 	}
@@ -27,7 +27,7 @@ func RootCauses(sorted []*Report) (roots []*Report) {
 	for _, r := range sorted {
 		cause := r.cause()
 		switch {
-		case cause != "" && listed[cause] && !r.IsPartial():
+		case cause != "" && listed[cause] && !r.Partial:
 		case !explained[cause]:
 			roots = append(roots, r)
 		case r.Kind == measure.NoReceivers:

@@ -17,7 +17,7 @@ type Report struct {
 	Kind     measure.ProblemKind
 	Heading  string // only its first 20 characters matter
 	Critical bool
-	Partial  bool
+	Partial  bool // the report has facts about its cause that only its router knows
 	Rank     int64
 	Since    int64 // Unix time
 	Waiting  int64
@@ -52,11 +52,6 @@ func (r *Report) Name() string {
 		return cmp.Or(r.Address, r.Subject)
 	}
 	return r.Subject
-}
-
-// IsPartial reports whether r has facts about its cause that only its router knows.
-func (r *Report) IsPartial() bool {
-	return r.Partial || r.Waiting > 0 // sluice 0.8 lacks the attribute "partial"
 }
 
 // cause returns a key that is equal in all reports of one cause. It is empty if only one router can report that cause.

@@ -60,7 +60,7 @@ func TestRootCauses(t *testing.T) {
 		"chain":                             {[]*Report{{Text: "x", Cause: "x", Explains: []string{"a"}}, a, b}, "x"},
 		"repetition":                        {[]*Report{a, {Text: "x", Cause: "a"}}, "a"},
 		"no cause":                          {[]*Report{{Text: "x", Cause: "x", Explains: []string{""}}, {Text: "y"}, {Text: "z"}}, "x y z"},
-		"partial":                           {[]*Report{a, {Text: "x", Cause: "a", Partial: true}, {Text: "y", Cause: "a", Waiting: 1}}, "x y"},
+		"partial":                           {[]*Report{a, {Text: "x", Cause: "a", Partial: true}, {Text: "y", Cause: "a", Partial: true}}, "x y"},
 		"missing receiver":                  {[]*Report{{Text: "x", Kind: measure.NoReceivers, Cause: "b"}, a}, "a x"},
 		"pending distribution":              {[]*Report{{Text: "x", Kind: measure.WrongDistribution, Cause: "a"}, {Text: "y", Kind: measure.WrongDistribution, Cause: "a"}}, "x"},
 		"distribution":                      {[]*Report{{Text: "x", Kind: measure.WrongDistribution}, {Text: "x", Kind: measure.WrongDistribution}}, "x"},

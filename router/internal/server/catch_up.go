@@ -18,7 +18,7 @@ import (
 // has lost its rights could take a backlog from the rest of the mesh. So sites state their versions in their open frames, and
 // the site that is behind refuses the connection. The overlay, which has a connection of its own, meanwhile fetches what is
 // missing, and the connector tries again. No timeout lets a site in that is still behind: each attempt ends at once, and the
-// connector's status gives the reason. A site of 0.8 states no versions, and is admitted.
+// connector's status gives the reason.
 //
 // Connections that are open when a version changes stay open, because the overlay delivers the change beside them.
 

@@ -36,9 +36,9 @@ type Rule struct {
 	Egress       int    `json:"e,omitempty"`
 	// Options lists the attributes of optionNames that differ from their default, as in "priority=1 redeliver=yes".
 	Options string `json:"o,omitempty"`
-	// StreamAll stands for wholeBytes: 0. It is not among the Options, because sluice 0.8 leaves that value out as its default.
+	// StreamAll stands for wholeBytes: 0. It is not among the Options, because 0.9 sends and expects it here.
 	StreamAll bool `json:"s,omitempty"`
-	// GathersByDefault is set in the Default rule of a router that tells wholeBytes: 0 from the default, which sluice 0.8 does not.
+	// GathersByDefault is always set in the Default rule. Without it, 0.9 would not compare StreamAll or the settings of subscriptions.
 	GathersByDefault bool `json:"g,omitempty"`
 }
 
@@ -72,17 +72,6 @@ func (r Rule) attributes() map[string]string {
 		values["wholeBytes"] = "0"
 	}
 	return values
-}
-
-// asIn08 returns the rule without the settings that sluice 0.8 does not send.
-func (r Rule) asIn08() Rule {
-	r.StreamAll = false
-	values := r.attributes()
-	for _, name := range []string{"keepSubscriptionSeconds", "selector", "clientId"} {
-		delete(values, name)
-	}
-	r.Options = Options(func(name string) string { return values[name] })
-	return r
 }
 
 func (r Rule) withoutOptions() Rule {
@@ -214,11 +203,7 @@ func compare(ctx context.Context, local *ruleSet, neighbour snapshot, r relation
 			if example == "" || !slices.Contains(pair[:], pattern) || reported[pair] {
 				continue
 			}
-			rule := local.rules[here]
-			if !remote.rules[Default].GathersByDefault {
-				rule = rule.asIn08()
-			}
-			if found := compareRules(pattern, rule, remote.rules[there], r.sharesOptions(pattern, here, there)); found != nil {
+			if found := compareRules(pattern, local.rules[here], remote.rules[there], r.sharesOptions(pattern, here, there)); found != nil {
 				list = append(list, found...)
 				reported[pair] = true
 				break

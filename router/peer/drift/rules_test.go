@@ -38,10 +38,8 @@ func TestCompare(t *testing.T) {
 		{rules{Default: gathers, "a": streams}, rules{Default: gathers, "a": b}, "[{a wholeBytes 0 }]"},
 		{rules{Default: gathers}, rules{Default: gathers, "a": streams}, "[{a wholeBytes  0}]"},
 		{rules{Default: gathers, "a": streams, "b": b}, rules{Default: gathers, "a": streams}, "[]"},
-		{rules{Default: gathers, "a": streams, "b": b}, rules{Default: b, "a": b, "b": b}, "[]"}, // sluice 0.8
-		{rules{Default: gathers, "a": streams}, rules{Default: b, "a": {Distribution: "balanced", Options: "wholeBytes=1Mi"}}, "[{a wholeBytes  1Mi}]"},
+		{rules{Default: gathers, "a": streams}, rules{Default: gathers, "a": {Distribution: "balanced", Options: "wholeBytes=1Mi"}}, "[{a wholeBytes 0 1Mi}]"},
 		{rules{Default: gathers, "a": keeps}, rules{Default: gathers, "a": b}, "[{a keepSubscriptionSeconds 9 }]"},
-		{rules{Default: gathers, "a": keeps}, rules{Default: b, "a": b}, "[]"}, // sluice 0.8
 		{rules{Default: b}, nil, "[]"},
 		{rules{Default: b}, rules{Default: {Distribution: strings.Repeat("x", maxName+1)}}, "[]"},
 	} {

@@ -24,7 +24,6 @@ const (
 // A frame without fields is a heartbeat.
 type frame struct {
 	State *state `json:"state,omitempty"`
-	CRL   []byte `json:"crl,omitempty"` // never sent; release 0.8 sends it in place of PushCRL's frame
 
 	Op   op     `json:"op,omitempty"`
 	Call uint64 `json:"call,omitempty"` // chosen by the caller

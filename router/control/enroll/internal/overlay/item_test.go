@@ -119,7 +119,6 @@ func TestCRL_RestoredCAGetsTheOlderList(t *testing.T) {
 	})
 }
 
-// The second frame is that of release 0.8.
 func TestCRL_MayBeTheOnlyFrame(t *testing.T) {
 	withRig(t, "a b", func(r *rig) {
 		here, there := amqptest.NewPipe(MaxSize)
@@ -127,8 +126,7 @@ func TestCRL_MayBeTheOnlyFrame(t *testing.T) {
 		r.equal(PushCRL(here, []byte("2 ")), nil)
 		settle()
 		_ = here.Close()
-		r.play("b", "a", false, frame{CRL: []byte("3 ")})
-		r.equal(r.sites["a"].crl.history(), "[2 3]")
+		r.equal(r.sites["a"].crl.history(), "[2]")
 	})
 }
 

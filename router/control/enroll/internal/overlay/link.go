@@ -201,9 +201,6 @@ func (l *link) read(ctx context.Context) error {
 			sleep(ctx, idleTimeout)
 			return errEnded
 		}
-		if f.CRL != nil {
-			l.dispatch(ctx, frame{Op: opPush, body: f.CRL})
-		}
 		if first && f.State == nil {
 			return ErrTooOld
 		}

@@ -158,7 +158,6 @@ func FuzzEdgeFrames(f *testing.F) {
 	})
 }
 
-// Only a legacy site's CRL may make a header large.
 func TestLargeFirstFrameIsNotKept(t *testing.T) {
 	withRig(t, "a e", func(r *rig) {
 		items := map[string]uint64{}

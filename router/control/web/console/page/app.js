@@ -74,7 +74,7 @@ const page = {
   close(seen) {
     const client = () => fitted(fullName(seen), false);
     return page.act(["Close the connection of ", client(), "? Messages that it has received but not accepted go to the next receiver, or back to their senders."], "Close it", async () => {
-      // Qpid Dispatch and sluice 0.8 use the same numbers again after a restart.
+      // Qpid Dispatch uses the same numbers again after a restart.
       const now = await findConnection(seen.router, seen.identity);
       if (!now || now.host !== seen.host || now.container !== seen.container) return CLOSED;
       await page.management.change(seen.router, "UPDATE", "connection", seen.identity, { adminStatus: "deleted" });

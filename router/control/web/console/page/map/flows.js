@@ -15,7 +15,7 @@ const hop = (from, to) => `${from}\0${to}`;
 
 /**
  * Counts the management requests between routers, separately for this page and for all other consoles and commands. Qpid Dispatch
- * and sluice 0.8 count none, so only this page's requests to them are known.
+ * counts none, so only this page's requests to it are known.
  * @param {import("../management.js").Management} m
  * @param {import("../types.js").Router[]} routers
  * @returns {Promise<{own: Requests[], others: Requests[]}>}

@@ -69,7 +69,6 @@ func connectorTLS() Column {
 var configAddresses = &View{
 	Name: "config-addresses", Also: []string{"config-address"}, About: "settings of addresses, such as their distribution",
 	title: "Addresses", typ: "router.config.address", names: []string{"name", "prefix", "pattern"}, order: []string{"match"},
-	few: []string{"match", "distribution", "waypoint", "redeliver", "high", "high-count", "without-receiver", "work-queue", "single-active", "groups"},
 	columns: []Column{
 		made(text, "match", func(r *Record) any {
 			if p := r.text("pattern"); p != "" {
@@ -81,19 +80,19 @@ var configAddresses = &View{
 			return nil
 		}, "prefix").cut(16),
 		of(text, "distribution", "distribution").formerly("distrib"),
-		made(count, "priority", priority, "priority").rank(3).formerly("pri"),
+		made(count, "priority", priority, "priority").rank(3).formerly("pri").onlyWide(),
 		of(flagged, "waypoint", "waypoint").rank(5),
 		made(text, "phases", func(r *Record) any {
 			return shown(r.get("ingressPhase")) + "→" + shown(r.get("egressPhase"))
-		}, "ingressPhase", "egressPhase").rank(6),
+		}, "ingressPhase", "egressPhase").rank(6).onlyWide(),
 		of(flagged, "redeliver", "redeliver").rank(1),
-		of(age, "unsettled", "unsettledTimeoutSeconds").unlessZero().rank(2),
-		of(age, "patience", "multicastPatienceSeconds").unlessZero().rank(4),
+		of(age, "unsettled", "unsettledTimeoutSeconds").unlessZero().rank(2).onlyWide(),
+		of(age, "patience", "multicastPatienceSeconds").unlessZero().rank(4).onlyWide(),
 		of(size, "high", "waitingHighBytes").rank(3),
 		of(size, "low", "waitingLowBytes").onlyWide(),
 		of(count, "high-count", "waitingHighCount").rank(3),
 		of(count, "low-count", "waitingLowCount").onlyWide(),
-		of(text, "name", "name").cut(10).rank(7),
+		of(text, "name", "name").cut(10).rank(7).onlyWide(),
 		of(text, "without-receiver", "withoutReceiver").rank(2),
 		made(flagged, "work-queue", func(r *Record) any {
 			if r.yes("singleActive") || r.yes("messageGroups") {

@@ -1,6 +1,7 @@
 package treatment
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -20,5 +21,19 @@ func TestDriftOptionsOfDeclarations(t *testing.T) {
 	}
 	if got := options("workQueue: yes"); got != "" {
 		t.Errorf("an implied setting gives the options %q", got)
+	}
+}
+
+// A router of 0.9 takes an option that it does not receive for the default, and would report a disagreement.
+func TestOptionsOfTheLastReleaseAreCompared(t *testing.T) {
+	compared := FromConfig(load(t, "router {\nid: R\n}\n")).Drift.OptionNames
+	for _, name := range []string{
+		"priority", "enableFallback", "redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds", "stallTimeoutSeconds",
+		"withoutReceiver", "workQueue", "singleActive", "retrySeconds", "deadLetterAddress", "acceptWhen", "wholeBytes", "messageGroups",
+		"keepSubscriptionSeconds", "selector", "clientId",
+	} {
+		if !slices.Contains(compared, name) {
+			t.Errorf("%s is not compared", name)
+		}
 	}
 }

@@ -67,7 +67,7 @@ func TestComparer_BoundsAndRepeatsDifferences(t *testing.T) {
 		}
 		return encode(all)
 	}
-	c := newComparer(rules("closest"))
+	c := newComparer(rules("closest"), nil)
 	for neighbour := range 2 {
 		if got := c.compare(context.Background(), rules("multicast"), betweenInteriors); len(got) != 100 {
 			t.Errorf("neighbour %d has %d differences", neighbour, len(got))

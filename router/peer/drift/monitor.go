@@ -23,6 +23,8 @@ type Monitor struct {
 	// Sections, if set before Run, returns the sections other than addresses, or false if they have not changed since its
 	// last call. Run calls it after SectionsChanged.
 	Sections func() ([]Section, bool)
+	// OptionNames, if set before Run, lists the attributes of Rule.Options that are compared.
+	OptionNames []string
 
 	mu       lock.Mutex[Monitor] // guards the fields below
 	rules    map[string]Rule
@@ -132,7 +134,7 @@ func (m *Monitor) reconcile(ctx context.Context) {
 	comparers := map[format]*comparer{}
 	for _, p := range peers {
 		if comparers[p.format] == nil {
-			comparers[p.format] = newComparer(m.local(p.format))
+			comparers[p.format] = newComparer(m.local(p.format), m.OptionNames)
 		}
 		local := comparers[p.format].local
 		m.mu.Lock()
@@ -175,10 +177,16 @@ type comparison struct {
 	relation relation
 }
 
-func newComparer(local snapshot) *comparer {
+func newComparer(local snapshot, optionNames []string) *comparer {
 	return &comparer{
 		local: local, results: map[comparison][]Difference{},
-		rules:    sync.OnceValue(func() *ruleSet { return local.decode(nil) }),
+		rules: sync.OnceValue(func() *ruleSet {
+			set := local.decode(nil)
+			if set != nil {
+				set.optionNames = optionNames
+			}
+			return set
+		}),
 		sections: sync.OnceValue(func() sectionSet { return decodeSections(local.sections(), nil) }),
 	}
 }

@@ -25,7 +25,7 @@ func TestRule_Text(t *testing.T) {
 		}
 	}
 	values := map[string]string{"workQueue": "yes", "priority": "1", "waitingHighBytes": "9"}
-	if got := Options(func(name string) string { return values[name] }); got != "priority=1 workQueue=yes" {
+	if got := Options([]string{"priority", "redeliver", "workQueue"}, func(name string) string { return values[name] }); got != "priority=1 workQueue=yes" {
 		t.Errorf("the options are %q", got)
 	}
 }
@@ -71,6 +71,7 @@ func TestMonitor_Differences(t *testing.T) {
 		"within the grace":    {PeerOptions{Grace: time.Hour}, nil},
 	} {
 		m, reads := New(), 0
+		m.OptionNames = []string{"priority"}
 		m.Sections = func() ([]Section, bool) {
 			reads++
 			return []Section{route("ours"), policy("1"), vhost("ours", "", false), vhost("ours", "group", false), vhost("private", "", true)}, true

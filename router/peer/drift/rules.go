@@ -34,7 +34,7 @@ type Rule struct {
 	Distribution string `json:"d"`
 	Ingress      int    `json:"i,omitempty"`
 	Egress       int    `json:"e,omitempty"`
-	// Options lists the attributes of optionNames that differ from their default, as in "priority=1 redeliver=yes".
+	// Options lists the attributes of Monitor.OptionNames that differ from their default, as in "priority=1 redeliver=yes".
 	Options string `json:"o,omitempty"`
 	// StreamAll stands for wholeBytes: 0. It is not among the Options, because 0.9 sends and expects it here.
 	StreamAll bool `json:"s,omitempty"`
@@ -42,18 +42,10 @@ type Rule struct {
 	GathersByDefault bool `json:"g,omitempty"`
 }
 
-// optionNames are the address attributes that are compared. The watermarks for waiting messages are left out, because they
-// depend on each router's memory.
-var optionNames = []string{
-	"priority", "enableFallback", "redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds", "stallTimeoutSeconds",
-	"withoutReceiver", "workQueue", "singleActive", "retrySeconds", "deadLetterAddress", "acceptWhen", "wholeBytes", "messageGroups",
-	"keepSubscriptionSeconds", "selector", "clientId",
-}
-
-// Options returns Rule.Options, given the value of each attribute that differs from its default.
-func Options(value func(attribute string) string) string {
+// Options returns Rule.Options, given the value of each of the named attributes that differs from its default.
+func Options(names []string, value func(attribute string) string) string {
 	var list []string
-	for _, name := range optionNames {
+	for _, name := range names {
 		if v := value(name); v != "" {
 			list = append(list, name+"="+v)
 		}
@@ -61,10 +53,10 @@ func Options(value func(attribute string) string) string {
 	return strings.Join(list, " ")
 }
 
-// attributes parses Options into a map. It ignores attributes that only later versions know.
-func (r Rule) attributes() map[string]string {
+// attributes parses Options into a map. It ignores attributes that are not among names, which only later versions know.
+func (r Rule) attributes(names []string) map[string]string {
 	values := map[string]string{}
-	for _, name := range optionNames {
+	for _, name := range names {
 		_, rest, _ := strings.Cut(" "+r.Options, " "+name+"=")
 		values[name], _, _ = strings.Cut(rest, " ")
 	}
@@ -117,6 +109,8 @@ type ruleSet struct {
 	rules  map[string]Rule
 	tree   address.Tree[string] // the keys of rules
 	excess string               // the pattern that exceeded maxNewTokens, at which decoding stopped
+
+	optionNames []string // Monitor.OptionNames, in the set of this router
 }
 
 // decode returns nil if there are no usable rules. For a neighbour's snapshot, local is this router's
@@ -203,7 +197,7 @@ func compare(ctx context.Context, local *ruleSet, neighbour snapshot, r relation
 			if example == "" || !slices.Contains(pair[:], pattern) || reported[pair] {
 				continue
 			}
-			if found := compareRules(pattern, local.rules[here], remote.rules[there], r.sharesOptions(pattern, here, there)); found != nil {
+			if found := local.compareRules(pattern, local.rules[here], remote.rules[there], r.sharesOptions(pattern, here, there)); found != nil {
 				list = append(list, found...)
 				reported[pair] = true
 				break
@@ -221,12 +215,12 @@ func (r relation) sharesOptions(pattern, here, there string) bool {
 
 // compareRules returns the differences between two rules. It ignores the Options while the distribution or phases differ,
 // which usually means a missing section.
-func compareRules(pattern string, local, remote Rule, options bool) []Difference {
+func (s *ruleSet) compareRules(pattern string, local, remote Rule, options bool) []Difference {
 	switch {
 	case local.withoutOptions() != remote.withoutOptions():
 		return []Difference{{Key: addressKey(pattern), Local: local.String(), Remote: remote.String()}}
 	case options && local != remote:
-		return compareAttributes(addressKey(pattern), local.attributes(), remote.attributes())
+		return compareAttributes(addressKey(pattern), local.attributes(s.optionNames), remote.attributes(s.optionNames))
 	}
 	return nil
 }

@@ -43,7 +43,9 @@ func TestCompare(t *testing.T) {
 		{rules{Default: b}, nil, "[]"},
 		{rules{Default: b}, rules{Default: {Distribution: strings.Repeat("x", maxName+1)}}, "[]"},
 	} {
-		if got := brief(compare(t.Context(), encode(c.local).decode(nil), encode(c.remote), betweenInteriors)); got != c.want {
+		local := encode(c.local).decode(nil)
+		local.optionNames = []string{"priority", "redeliver", "wholeBytes", "keepSubscriptionSeconds"}
+		if got := brief(compare(t.Context(), local, encode(c.remote), betweenInteriors)); got != c.want {
 			t.Errorf("%v and %v: got %s, want %s", c.local, c.remote, got, c.want)
 		}
 	}

@@ -89,9 +89,13 @@ type star struct {
 
 // newRouter returns a router that treats all addresses alike.
 func newRouter(d forward.Distribution) *admission.Router {
-	treatment := func(address.Address) forward.Treatment {
-		return forward.Treatment{Distribution: d, Priority: -1, HighBytes: 1 << 20, LowBytes: 1 << 19, HighCount: 1000, LowCount: 500}
-	}
+	return newRouterWith(forward.Treatment{Distribution: d})
+}
+
+// newRouterWith returns a router whose addresses have the settings t, and fixed limits.
+func newRouterWith(t forward.Treatment) *admission.Router {
+	t.Priority, t.HighBytes, t.LowBytes, t.HighCount, t.LowCount = -1, 1<<20, 1<<19, 1000, 500
+	treatment := func(address.Address) forward.Treatment { return t }
 	return &admission.Router{Identity: address.Identity{ID: "r"}, Treatment: treatment, Table: table.New(treatment)}
 }
 
@@ -115,8 +119,8 @@ func openAs(tb testing.TB, rt *admission.Router, peer *links.Peer, more ...any) 
 	return e
 }
 
-func newStar(tb testing.TB, d forward.Distribution, receivers int, settled bool, size int) *star {
-	rt := newRouter(d)
+func newStar(tb testing.TB, t forward.Treatment, receivers int, settled bool, size int) *star {
+	rt := newRouterWith(t)
 	s := &star{tb: tb, settled: settled, payload: Message(make([]byte, size-8))}
 	s.transfer = frames.Transfer{HasDeliveryID: true, DeliveryTag: s.tag[:], HasDeliveryTag: true, Settled: settled, HasSettled: true}
 	s.accept = frames.Disposition{Role: amqp.RoleReceiver, HasLast: true, Settled: true, State: messaging.Accepted}
@@ -181,11 +185,15 @@ var distributions = []struct {
 	{forward.Balanced, 1}, {forward.Balanced, 8}, {forward.Closest, 1}, {forward.Closest, 8}, {forward.Multicast, 1}, {forward.Multicast, 8},
 }
 
-func each(f func(name string, of forward.Distribution, receivers int, settled bool)) {
+func each(f func(name string, of forward.Treatment, receivers int, settled bool)) {
 	for _, d := range distributions {
 		for _, settled := range []bool{false, true} {
-			f(fmt.Sprintf("distribution=%v/receivers=%d/settled=%v", d.of, d.receivers, settled), d.of, d.receivers, settled)
+			f(fmt.Sprintf("distribution=%v/receivers=%d/settled=%v", d.of, d.receivers, settled), forward.Treatment{Distribution: d.of}, d.receivers, settled)
 		}
+	}
+	for _, receivers := range []int{1, 8} { // these keep each message until its outcome
+		f(fmt.Sprintf("keeps=messages/receivers=%d", receivers), forward.Treatment{Outlasts: true}, receivers, false)
+		f(fmt.Sprintf("keeps=jobs/receivers=%d", receivers), forward.Treatment{WorkQueue: true, Redeliver: true}, receivers, false)
 	}
 }
 
@@ -193,7 +201,7 @@ func each(f func(name string, of forward.Distribution, receivers int, settled bo
 // with outcomes, credit and windows: all that is done for them between two
 // sockets.
 func BenchmarkForward(b *testing.B) {
-	each(func(name string, of forward.Distribution, receivers int, settled bool) {
+	each(func(name string, of forward.Treatment, receivers int, settled bool) {
 		b.Run(name, func(b *testing.B) {
 			s := newStar(b, of, receivers, settled, body)
 			before := s.delivered()
@@ -212,10 +220,10 @@ func TestForwardDoesNotAllocate(t *testing.T) {
 	if buffers.Poisoned || !pooled() {
 		t.Skip("pools give back what they like")
 	}
-	each(func(name string, of forward.Distribution, receivers int, settled bool) {
+	each(func(name string, of forward.Treatment, receivers int, settled bool) {
 		t.Run(name, func(t *testing.T) {
 			copies := 1
-			if of == forward.Multicast {
+			if of.Distribution == forward.Multicast {
 				copies = receivers
 			}
 			for _, test := range []struct{ size, messages int }{{body, batch}, {body, 1}, {10_000, 1}} {

@@ -56,7 +56,7 @@ func (d *Delivery) Before(o *Delivery) bool {
 	return d.before+uint64(d.taken) < o.before+uint64(o.taken) // both have come with one read
 }
 
-// Returned tells whether the message has come back from another router.
+// Returned reports whether the message has come back from a receiver or from another router.
 func (d *Delivery) Returned() bool { return d.returned }
 
 // Body borrows what is behind the message-annotations of a message in one frame.

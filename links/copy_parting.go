@@ -49,7 +49,7 @@ func (c *Copy) mayBeParting(p *transport.Disposition) bool {
 	case messaging.StateNone, messaging.StateReceived:
 		return c.impliedOutcome().Kind == messaging.StateAccepted
 	case messaging.StateReleased: // a consumer that has never accepted a message is taken at its word
-		kept := c.keep == KeepForDeparture || (c.keep == KeepNot && c.previousMayKeep())
+		kept := c.keep == settle.KeepForDeparture || (c.keep == settle.KeepNot && c.previousMayKeep())
 		return kept && s.Counters.Accepted > 0 && !s.gone && !s.transacted.Load()
 	}
 	return false

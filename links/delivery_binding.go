@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"sluice/amqp/transport"
+	"sluice/links/settle"
 )
 
 // A binding says to which links a Delivery goes.
@@ -19,7 +20,7 @@ type binding struct {
 // bind binds c, the only copy.
 func (d *Delivery) bind(c *Copy, by *transport.Conn) {
 	switch {
-	case c.keep != KeepNot:
+	case c.keep != settle.KeepNot:
 		d.Compact()
 		d.Content.Attach(2)
 		c.kept = d.Content.Size()

@@ -9,6 +9,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/links/settle"
 )
 
 var text = peer.Message(make([]byte, 1000))
@@ -106,7 +107,7 @@ func TestCopyStates(t *testing.T) {
 				}
 				x := cross(t, func(x *crossing, a *frames.Attach) {
 					if e == retried {
-						x.keep = KeepForLoss
+						x.keep = settle.KeepForLoss
 					}
 					x.multiple = e == forgotten || e == replaced
 					if s == copyBegunSettled && e == retried { // its sender waits for an outcome all the same

@@ -9,24 +9,6 @@ import "sluice/amqp/messaging"
 // address that retries failed messages), and a job is a message at a work queue. A worker refuses a message by releasing it,
 // or by modifying it without undeliverable-here. The next router returns a message to have it sent elsewhere.
 
-// Keep says why an address has kept the bytes of a message after sending it. The order of the values matters: each value
-// from KeepForRepeat on may allow a retry after a receiver has had the message.
-type Keep uint8
-
-const (
-	KeepNot          Keep = iota // the bytes are not kept
-	KeepForReturn                // in case the next router returns the message
-	KeepForRepeat                // in case a topic's subscriber fails, and then only for that subscriber; only while memory is spare
-	KeepForDeparture             // for a return, and in case the receiver leaves or is lost; only while memory is spare
-	KeepForLoss                  // for the same cases, within a quota that stops the receiver
-	KeepForRefusal               // for both of these, and in case a worker refuses the message
-	KeepForRollback              // in case a subscriber rolls it back, and then only for that subscriber
-	KeepForRelease               // in case the receiver detaches cleanly without having processed it
-)
-
-// forSubscriber reports whether the message can be sent again only to the receiver that has had it.
-func (k Keep) forSubscriber() bool { return k == KeepForRepeat || k == KeepForRollback }
-
 // Outgoing is the state of an outgoing delivery.
 type Outgoing struct {
 	Keep      Keep
@@ -43,46 +25,23 @@ type Outgoing struct {
 // answered reports whether the sender has an outcome, which another attempt could contradict.
 func (o Outgoing) answered() bool { return o.Told || o.Abandoned }
 
-// Retries is a set of events after which a message can be sent again, even if its sender has gone.
-type Retries uint8
-
-const (
-	AfterReturn   Retries = 1 << iota // the next router returns it
-	AfterRollback                     // the receiver rolls it back
-	AfterRelease                      // the receiver detaches cleanly without having processed it
-	AfterRefusal                      // a worker of a shared subscription or work queue refuses it
-	AfterLoss                         // the receiver is lost
-	AfterFailure                      // a topic's subscriber releases or modifies it, and stays attached
-)
-
-// Any reports whether r contains at least one of the events.
-func (r Retries) Any(events Retries) bool { return r&events != 0 }
-
 // Retries returns the events after which the delivery can still be sent again. Once the sender has an outcome, only a
 // return remains.
-func (o Outgoing) Retries() (r Retries) {
-	if o.Keep != KeepNot && o.PeerReturns {
-		r |= AfterReturn
-	}
-	if o.Keep < KeepForRepeat || o.answered() {
-		return r
-	}
+func (o Outgoing) Retries() Retries {
+	possible := AfterRefusal | AfterLoss | AfterFailure
 	if o.Transacted {
-		r |= AfterRollback
-	}
-	if o.Keep == KeepForRepeat {
-		return r | AfterFailure
+		possible |= AfterRollback
 	}
 	if o.Queue {
-		r |= AfterRelease
+		possible |= AfterRelease
 	}
-	if o.Keep == KeepForRefusal {
-		r |= AfterRefusal
+	if o.answered() {
+		possible = 0
 	}
-	if o.Keep <= KeepForRefusal {
-		r |= AfterLoss
+	if o.PeerReturns {
+		possible |= AfterReturn
 	}
-	return r
+	return Retries(o.Keep) & possible
 }
 
 // NeedsOutcome reports whether the message may still come back, so that the outgoing delivery must stay unsettled when the
@@ -110,7 +69,7 @@ const (
 	RetryOthers                  // offer it to the workers that have not refused it
 	GiveBack                     // the next router has returned it: the address sends it elsewhere, or further back
 	FailOldest                   // decide again: for the oldest message with ExitLost, for all later ones with ExitClean
-	DeadLetter                   // give it back to its work queue, which sends it to the dead-letter address
+	ReturnFinal                  // the receiver has refused it for good: give it back to its address, which has asked for it
 )
 
 // A Disposition describes an outgoing delivery at the moment when its receiver sends a delivery state.
@@ -119,7 +78,7 @@ type Disposition struct {
 	SenderSettled bool // the sender does not wait for the outcome
 	AwaitsBroker  bool // the peer is a router, and the message is to outlast the outage of a broker
 	Job           bool // the message is at a work queue
-	DeadLetters   bool // the job has a dead-letter address at this router
+	WantedBack    bool // the address wants the message back if it is refused for good
 	LastRollback  bool // one more failed attempt would reach the limit for rollbacks
 	LastRepeat    bool // the subscriber has had its last attempt at the message
 	LinkGone      bool // the state comes from a transaction that has outlasted the link
@@ -133,12 +92,12 @@ type Disposition struct {
 func OnDisposition(d Disposition, state messaging.DeliveryState) Action {
 	redeliver := d.redelivers(state)
 	switch {
-	case redeliver && !d.Keep.forSubscriber():
+	case redeliver && d.Keep&sameReceiver == 0:
 		return Retry
 	case redeliver && !d.LinkGone:
 		return RetrySame
-	case d.DeadLetters && d.Retries().Any(AfterRefusal) && RefusesForGood(state):
-		return DeadLetter
+	case d.WantedBack && d.Retries().Any(AfterRefusal) && RefusesForGood(state):
+		return ReturnFinal
 	case d.refused(state):
 		return RetryOthers
 	case d.returned(state):
@@ -192,7 +151,7 @@ func (d Disposition) returned(state messaging.DeliveryState) bool {
 	case d.Keep == KeepForDeparture: // the sender has to learn that a broker may have stored the message
 		return DepartureOf(&state) != NoDeparture || (Has(&state, KeyReturned) && !Has(&state, KeyAtBroker))
 	}
-	return d.Keep >= KeepForLoss && Has(&state, KeyReturned)
+	return d.Keep.WithinQuota() && Has(&state, KeyReturned)
 }
 
 // An Exit says what the end of a link means for the messages that its receiver has not settled.
@@ -227,7 +186,7 @@ type LinkEnd struct {
 	// EdgeDetached says that an edge router has detached the link. It does that only after it has settled all deliveries
 	// that it took from the link, so the others can be sent elsewhere.
 	EdgeDetached bool
-	DeadLetters  bool // the job has a dead-letter address at this router
+	WantedBack   bool // as in Disposition
 }
 
 // OnLinkEnd returns the action for an unsettled delivery whose link has ended.
@@ -243,8 +202,8 @@ func OnLinkEnd(e LinkEnd) Action {
 		return RetryFailed // unlike a queue consumer, the receiver has not said which messages its application has seen
 	case exit == ExitSilent:
 		return FailOldest
-	case exit == ExitFinal && e.DeadLetters && retries.Any(AfterRefusal):
-		return DeadLetter
+	case exit == ExitFinal && e.WantedBack && retries.Any(AfterRefusal):
+		return ReturnFinal
 	case exit == ExitFinal:
 		return Report
 	case exit == ExitClean && (e.outlastsReceiver() || retries.Any(AfterRelease)):
@@ -259,5 +218,5 @@ func OnLinkEnd(e LinkEnd) Action {
 
 // outlastsReceiver reports whether the message can go to another receiver even if this receiver was lost.
 func (e LinkEnd) outlastsReceiver() bool {
-	return e.Retries().Any(AfterLoss) && (e.Complete || e.Keep == KeepForRefusal)
+	return e.Retries().Any(AfterLoss) && (e.Complete || e.Keep.Covers(AfterRefusal))
 }

@@ -12,12 +12,13 @@ import (
 
 // values is the number of values of each enumeration.
 var values = map[reflect.Type]int{
-	reflect.TypeFor[Keep]():                int(KeepForRelease) + 1,
 	reflect.TypeFor[Exit]():                int(ExitForced) + 1,
 	reflect.TypeFor[Cause]():               int(ByAddress) + 1,
 	reflect.TypeFor[Sender]():              int(PresettledUpstream) + 1,
 	reflect.TypeFor[messaging.StateKind](): int(messaging.StateDeclared) + 1, // the last terminal one
 }
+
+var keeps = []Keep{KeepNot, KeepForReturn, KeepForRepeat, KeepForRollback, KeepForRelease, KeepForDeparture, KeepForLoss, KeepForRefusal}
 
 // every calls f with each value of a struct, so that a new field is covered too.
 func every[T any](f func(T)) {
@@ -35,6 +36,11 @@ func every[T any](f func(T)) {
 		case field.Kind() == reflect.Bool:
 			for _, b := range []bool{false, true} {
 				field.SetBool(b)
+				fill(fields[1:])
+			}
+		case field.Type() == reflect.TypeFor[Keep]():
+			for _, k := range keeps {
+				field.SetUint(uint64(k))
 				fill(fields[1:])
 			}
 		case values[field.Type()] == 0:
@@ -163,8 +169,8 @@ func TestOnDisposition(t *testing.T) {
 		"a worker fails":                        {Disposition{Outgoing: worker}, annotated, RetryOthers},
 		"a worker gives a job up":               {Disposition{Outgoing: worker, Job: true}, undeliverable, Report},
 		"a worker rejects a job":                {Disposition{Outgoing: worker, Job: true}, rejected, Report},
-		"it becomes a dead letter":              {Disposition{Outgoing: worker, Job: true, DeadLetters: true}, rejected, DeadLetter},
-		"but not after an outcome":              {Disposition{Outgoing: told(worker), Job: true, DeadLetters: true}, rejected, Report},
+		"it becomes a dead letter":              {Disposition{Outgoing: worker, Job: true, WantedBack: true}, rejected, ReturnFinal},
+		"but not after an outcome":              {Disposition{Outgoing: told(worker), Job: true, WantedBack: true}, rejected, Report},
 		"a job is rolled back":                  {Disposition{Outgoing: jmsWorker, Job: true}, Failed, RetryOthers},
 		"a shared message is rolled back":       {Disposition{Outgoing: jmsWorker}, Failed, Retry},
 		"the sender has an outcome":             {Disposition{Outgoing: told(worker)}, Failed, Report},
@@ -194,7 +200,7 @@ func TestOnDisposition(t *testing.T) {
 			switch got := OnDisposition(d, s); {
 			case got != Report && (d.Keep == KeepNot || s.Kind == messaging.StateAccepted):
 				t.Fatalf("%+v, %+v: the fast path would skip action %d", d, s, got)
-			case got != Report && RefusesForGood(s) && (got != DeadLetter || !d.DeadLetters):
+			case got != Report && RefusesForGood(s) && (got != ReturnFinal || !d.WantedBack):
 				t.Fatalf("%+v, %+v: action %d after a final refusal", d, s, got)
 			}
 		}
@@ -214,7 +220,7 @@ func TestOnLinkEnd(t *testing.T) {
 		{Outgoing: redelivering, Complete: true}:      retried,
 		{Outgoing: halfSent(redelivering)}:            always(ReportFailed),
 		{Outgoing: worker, Complete: true}:            retried,
-		{Outgoing: worker, DeadLetters: true}:         {RetryFailed, FailOldest, Retry, DeadLetter, RetryFailed, RetryFailed},
+		{Outgoing: worker, WantedBack: true}:          {RetryFailed, FailOldest, Retry, ReturnFinal, RetryFailed, RetryFailed},
 		{Outgoing: halfSent(worker)}:                  always(RetryFailed),
 		{Outgoing: told(worker)}:                      always(ReportFailed),
 		{Outgoing: abandoned(worker)}:                 always(ReportFailed),
@@ -232,7 +238,7 @@ func TestOnLinkEnd(t *testing.T) {
 	}
 	every(func(e LinkEnd) {
 		got := OnLinkEnd(e)
-		again := got == Retry || got == RetryFailed || got == GiveBack || got == DeadLetter
+		again := got == Retry || got == RetryFailed || got == GiveBack || got == ReturnFinal
 		if again && (e.Keep == KeepNot || e.Told) {
 			t.Fatalf("%+v: action %d without the bytes, or after an outcome", e, got)
 		}

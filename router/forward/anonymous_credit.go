@@ -59,7 +59,7 @@ func (n *Anonymous) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason
 // sender would not learn of the rejection. So do the jobs of a queue with AcceptQueued, whose senders are only slowed.
 func (n *Anonymous) rejectWaitingJobs(a *Address, r *links.Receiver, batch []*links.Delivery) []*links.Delivery {
 	noWorker := a.Gate() == links.GateClosed && a.hooks().Beyond == nil // an edge router may not know of remote workers yet
-	if t := a.Control().Treatment(); !t.WorkQueue || t.AcceptQueued || (!noWorker && a.Measure().Waiting == 0) {
+	if t := a.Control().Treatment(); !t.AwaitsWorkers() || t.AcceptsOnArrival() || (!noWorker && a.Measure().Waiting == 0) {
 		return batch
 	}
 	refusal := amqp.Errorf(amqp.CondResourceLimitExceeded,

@@ -53,7 +53,7 @@ func (a lockedAddress) expectReports(first bool, by *transport.Conn) {
 	h := a.hooks()
 	var rtt int64
 	switch {
-	case h.Active == nil, !a.WorkQueue && !a.behindWaypoint():
+	case h.Active == nil, !a.AwaitsWorkers() && !a.behindWaypoint():
 		return
 	case h.Beyond != nil:
 		rtt = h.Beyond.RTT()

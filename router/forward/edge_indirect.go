@@ -37,8 +37,8 @@ func (a lockedAddress) renewIndirectSender() {
 // removes the indirect sender when the countdown ends, or earlier if the address has no local receiver and keeps no jobs.
 func (a lockedAddress) sweepIndirectSender() {
 	switch {
-	case a.waits.count > 0, a.keepsJobs() && a.retained.Load() > 0:
-	case a.indirect > 1 && (a.dests.public > 0 || a.keepsJobs()):
+	case a.waits.count > 0, a.kind().KeepsJobs() && a.retained.Load() > 0:
+	case a.indirect > 1 && (a.dests.public > 0 || a.kind().KeepsJobs()):
 		a.indirect--
 	default:
 		a.endIndirectSender()

@@ -17,7 +17,7 @@ const quietSweeps = 2
 // moveGate sets the gate when the address gets its first destination or loses its last.
 func (a lockedAddress) moveGate(gate uint32, by *transport.Conn) {
 	a.senders.gate.Store(gate)
-	if a.WorkQueue {
+	if a.AwaitsWorkers() {
 		a.notifyLazily(by)
 	} else {
 		a.senders.tell(by)
@@ -70,7 +70,7 @@ func (a *Address) awaitReceiver(r *links.Receiver) (added bool) {
 	defer la.release()
 	_, joined := la.senders.all.lookup(r)
 	_, waits := la.senders.waiters[r]
-	notifiedLazily := la.WorkQueue || la.placeholder() != nil
+	notifiedLazily := la.AwaitsWorkers() || la.placeholder() != nil
 	if !joined || waits || !notifiedLazily {
 		return false
 	}

@@ -24,7 +24,7 @@ func (a lockedAddress) adopt(d *links.Delivery) {
 // adoptQueued adopts the queued jobs that are inherited, and reports whether there were any. They move under one lock, so that
 // none of them can overtake another.
 func (a lockedAddress) adoptQueued() bool {
-	if !a.keepsJobs() {
+	if !a.kind().KeepsJobs() {
 		return false
 	}
 	var jobs []entry

@@ -44,7 +44,7 @@ func (a lockedAddress) register() *precedence.Register {
 }
 
 func (a lockedAddress) keepsOrder() bool {
-	return (a.SingleActive || a.Groups) && a.WorkQueue && a.register() != nil
+	return a.OrdersJobs() && a.register() != nil
 }
 
 // claims returns the state of the address, or nil if it has none.
@@ -171,7 +171,7 @@ func (a lockedAddress) awaitsClaim(d *links.Delivery) bool {
 	if c == nil || len(c.awaited) == 0 {
 		return false
 	}
-	if hasHadTurn := (!job.IsOwn() && !a.answersFor(d)) || job.IsInherited() || d.Ordered; hasHadTurn {
+	if hasHadTurn := (!job.IsOwn() && !a.rulesFor(d).From.Event) || job.IsInherited() || d.Ordered; hasHadTurn {
 		return false
 	}
 	groups, rank := a.claimedGroups(d), c.rankOf(d)

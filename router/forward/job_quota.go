@@ -15,7 +15,7 @@ import (
 // sweepQuotas updates the quota state of all receivers, and offers messages again to those whose quota may have grown with
 // the free memory. It reports whether a state has changed or it has made an offer. The caller then matches the queues.
 func (a lockedAddress) sweepQuotas() (found bool) {
-	if !a.Redeliver && a.retained.Load() == 0 {
+	if !a.RetriesLosses() && a.retained.Load() == 0 {
 		return false
 	}
 	for _, dest := range a.dests.list {

@@ -8,7 +8,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/address/reserved"
-	"sluice/router/forward/internal/absence"
+	"sluice/router/forward/rules"
 )
 
 // This file holds replies at a temporary queue until their consumer attaches. A JMS requester may create its temporary queue,
@@ -97,7 +97,7 @@ func (a lockedAddress) displaceAbandoned(now int64) {
 		return
 	}
 	displaced := func(d *links.Delivery) bool {
-		return a.hasTooManyReplies() && d.AcceptedEarly() && now-d.Arrived >= int64(absence.Long)
+		return a.hasTooManyReplies() && d.AcceptedEarly() && now-d.Arrived >= int64(rules.LongWait)
 	}
 	for q := range a.queues {
 		if a.unclaimed(q) {
@@ -115,7 +115,7 @@ func (a lockedAddress) burdensSender(d *links.Delivery) bool {
 
 // sweepEarlyReplies drops the replies that have waited too long for a consumer, and reports whether there were any. Their
 // outcome is modified with delivery-failed, because another router would only send a released reply again. The limit is
-// consumerWait if a service waits for the outcome, and absence.Long otherwise. A complete reply that is already settled is
+// consumerWait if a service waits for the outcome, and rules.LongWait otherwise. A complete reply that is already settled is
 // dropped only if it also burdens its sender. While there are consumers, a reply beyond the limits of acceptEarly must not
 // keep the credit that its service needs for their replies, so it is dropped even if it is settled.
 func (a lockedAddress) sweepEarlyReplies(now int64) (dropped bool) {
@@ -130,11 +130,11 @@ func (a lockedAddress) sweepEarlyReplies(now int64) (dropped bool) {
 		case hasConsumers && d.BlocksService() && !d.AcceptedEarly():
 			return waited >= unreadPatience
 		case hasConsumers && d.Presettled() && !d.AcceptedEarly():
-			return waited >= int64(absence.Long)
+			return waited >= int64(rules.LongWait)
 		case d.Settled():
-			return waited >= int64(absence.Long) && a.burdensSender(d)
+			return waited >= int64(rules.LongWait) && a.burdensSender(d)
 		case d.Unchecked(), d.Presettled(): // no service waits for its outcome
-			return waited >= int64(absence.Long)
+			return waited >= int64(rules.LongWait)
 		}
 		return waited >= consumerWait
 	}

@@ -73,9 +73,6 @@ type WorkQueue struct {
 	DeadLettersWait            bool // jobs have been given up, and wait for room at the dead-letter address
 }
 
-// DefaultRetry is how long a work queue without retrySeconds tries a failing job, if giving the job up does not lose it.
-const DefaultRetry = 5 * time.Minute
-
 // NoteArrival includes a job in Oldest.
 func (w *WorkQueue) NoteArrival(arrived int64) {
 	if w.Oldest == 0 || arrived < w.Oldest {

@@ -19,6 +19,7 @@ import (
 	"sluice/router/control/management/trace"
 	"sluice/router/forward"
 	"sluice/router/forward/preview"
+	"sluice/router/forward/rules"
 	"sluice/router/forward/traffic"
 )
 
@@ -285,9 +286,9 @@ func workQueueDetail(w *traffic.WorkQueue, d forward.Distribution) string {
 	case w.Retry > 0:
 		text += ", retries for " + w.Retry.String()
 	case w.DeadLetter != "":
-		text += ", retries for " + traffic.DefaultRetry.String()
+		text += ", retries for " + rules.DefaultRetry.String()
 	default:
-		text += ", retries for " + traffic.DefaultRetry.String() + " or without a limit if nobody would resend the job"
+		text += ", retries for " + rules.DefaultRetry.String() + " or without a limit if nobody would resend the job"
 	}
 	if w.UnsettledTimeout > 0 {
 		text += ", worker timeout " + w.UnsettledTimeout.String()

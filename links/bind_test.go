@@ -18,11 +18,11 @@ func TestCopy_Apart(t *testing.T) {
 		"stream for a reporting link":    {link: reporting, to: stream},
 		"multicast for a reporting link": {link: reporting, to: stream, multi: true, want: true},
 	} {
-		c := &Copy{outlet: &Outlet{link: test.link}, to: test.to, account: test.to.account, multi: test.multi}
+		c := &Copy{outlet: &Outlet{link: test.link}, to: test.to, account: test.to.account, ofShare: test.multi}
 		if test.follows {
 			c.account = new(account)
 		}
-		if got := c.Apart(); got != test.want {
+		if got := c.UsesSeparateLink(); got != test.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

@@ -167,13 +167,13 @@ func (j *journal) pop() *Copy {
 		}
 		if suspect != nil && suspect.deferred > 0 {
 			j.trialAt = 0 // try the deferred messages first, since this one must not overtake them
-			s.unpop(item{c: c})
+			s.unpop(queuedCopy{c: c})
 			continue
 		}
 		if j.admit(t, suspect != nil) {
 			return c
 		}
-		s.unpop(item{c: c})
+		s.unpop(queuedCopy{c: c})
 		break
 	}
 	s.take()
@@ -182,7 +182,7 @@ func (j *journal) pop() *Copy {
 }
 
 // unpop puts unsent copies back at the front of the Sender's queue.
-func (s *Sender) unpop(items ...item) {
+func (s *Sender) unpop(items ...queuedCopy) {
 	if len(items) > s.next {
 		s.taken = slices.Insert(s.taken, s.next, items...)
 		return

@@ -182,7 +182,7 @@ func (j *journal) withdraw() {
 	if c := s.current; c != nil && j.records[c] == nil {
 		switch s.current = nil; c.state {
 		case copyBound:
-			s.unpop(item{c: c})
+			s.unpop(queuedCopy{c: c})
 		case copyCut:
 			c.end(s.conn, linkGone, nil)
 		default:
@@ -208,7 +208,7 @@ func (j *journal) fail(c *Copy, err *amqp.Error) {
 		return
 	}
 	outcome := messaging.Rejected(err)
-	c.settle(&outcome)
+	c.endWithOutcome(&outcome)
 }
 
 func (j *journal) failAll() {

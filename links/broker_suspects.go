@@ -92,10 +92,10 @@ func shapeOf(b []byte) (shape uint64) {
 		return 1
 	}
 	rest := encoding.NewDecoder(b[env.Rest:])
-	if sectionOf(rest.Rest()) == messaging.SectionApplicationProperties {
+	if firstSection(rest.Rest()) == messaging.SectionApplicationProperties {
 		err = rest.Skip()
 	}
-	if s := sectionOf(rest.Rest()); err != nil || s <= messaging.SectionApplicationProperties || s >= messaging.SectionFooter {
+	if s := firstSection(rest.Rest()); err != nil || s <= messaging.SectionApplicationProperties || s >= messaging.SectionFooter {
 		shape = 1
 	}
 	if env.Properties.Len() > 0 {
@@ -190,7 +190,7 @@ func (j *journal) postpone(c *Copy, t traits, by *suspicion) {
 	if j.crowded() || j.deferredBytes+c.d.Size() >= j.s.account.budget.Low {
 		j.trialAt = 0
 	}
-	if !c.multi {
+	if !c.ofShare {
 		c.d.Content.Compact()
 	}
 	by.deferred++
@@ -232,9 +232,9 @@ func (j *journal) requeue() {
 	if j == nil {
 		return
 	}
-	items := make([]item, len(j.deferred))
+	items := make([]queuedCopy, len(j.deferred))
 	for i, d := range j.deferred {
-		items[i], d.by.deferred = item{c: d.c}, 0
+		items[i], d.by.deferred = queuedCopy{c: d.c}, 0
 	}
 	j.s.unpop(items...)
 	j.deferred = nil

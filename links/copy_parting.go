@@ -42,7 +42,7 @@ type parting struct {
 // mayBeParting reports whether p is a parting settlement.
 func (c *Copy) mayBeParting(p *transport.Disposition) bool {
 	s := c.to
-	if !p.Settled || c.state != copySent || c.told != messaging.StateNone || !s.isConsumer() {
+	if !p.Settled || c.state != copySent || c.toldOutcome != messaging.StateNone || !s.isConsumer() {
 		return false
 	}
 	switch p.State.Kind {

@@ -25,13 +25,13 @@ func (d *Delivery) bind(c *Copy, by *transport.Conn) {
 		d.Content.Attach(2)
 		c.kept = d.Content.Size()
 		c.countKept(c.kept)
-	case c.reader():
+	case c.isContentReader():
 		d.Content.Attach(1)
 	}
 	d.mu.Lock()
 	c.charge(d.Content.Size())
-	if !d.whole && c.to == c.outlet.link && !d.Complete() {
-		c.partial = true
+	if !d.singleFrame && c.to == c.outlet.link && !d.Complete() {
+		c.incomplete = true
 		if alone := c.outlet.partial.Add(1) == 1; alone && d.part != nil && !c.outlet.leadsToRouter() {
 			d.part.step(queuedFirst, by) // only complete messages are in front of it
 		}
@@ -45,7 +45,7 @@ func (d *Delivery) bind(c *Copy, by *transport.Conn) {
 // tellBound tells the sender's link, which may be held until then, that the message has
 // a destination, or needs none.
 func (d *Delivery) tellBound(by *transport.Conn) {
-	if !d.whole {
+	if !d.singleFrame {
 		d.from.post(by, postBound)
 	}
 }

@@ -24,8 +24,8 @@ func waitingRun(t *testing.T) (*crossing, *Delivery) {
 		t.Fatalf("the run has %d messages", d.Len())
 	}
 	d.Redirect("subscription", "topic")
-	d.Provenance, d.reached = Provenance{Origin: 7, Here: true}, map[string]struct{}{}
-	d.routeHistory = routeHistory{onCredit: true, branched: true, moves: 2, returnsLeft: 3}
+	d.Provenance, d.visited = Provenance{Origin: 7, Here: true}, map[string]struct{}{}
+	d.routeHistory = routeHistory{onCredit: true, sentElsewhere: true, moves: 2, returnsLeft: 3}
 	d.job, d.deadLetter, d.wholeness, d.cutThrough = plainJob, true, arrivedWhole, true
 	d.flags.Or(lastingFlags | excused)
 	return x, d
@@ -54,27 +54,27 @@ func TestDerive_ChangesOnlyWhatMustDiffer(t *testing.T) {
 		differs []string
 	}{
 		"a message that is taken out of a run": {
-			derive: func(x *crossing, d *Delivery) *Delivery { return d.Next(x.from.conn) },
+			derive: func(x *crossing, d *Delivery) *Delivery { return d.NextMessage(x.from.conn) },
 		},
 		"the branch of a share": {
-			derive:  func(_ *crossing, d *Delivery) *Delivery { return d.branchOfShare() },
+			derive:  func(_ *crossing, d *Delivery) *Delivery { return d.newShareBranch() },
 			differs: []string{"isCopy", "returnsLeft"},
 		},
 		"one message of a share": {
-			derive:  func(_ *crossing, d *Delivery) *Delivery { return d.branchAt(1) },
+			derive:  func(_ *crossing, d *Delivery) *Delivery { return d.branchMessage(1) },
 			differs: []string{"isCopy"},
 		},
 		"the branch for another address": {
 			derive:  func(_ *crossing, d *Delivery) *Delivery { return d.Branch("other", '0') },
-			differs: []string{"Here", "Origin", "branched", "deadLetter", "job", "moves", "onCredit", "returnsLeft", "to"},
+			differs: []string{"Here", "Origin", "deadLetter", "job", "moves", "onCredit", "returnsLeft", "sentElsewhere", "to"},
 		},
-		"the spare of a broker's message": {
+		"the backup of a broker's message": {
 			derive: func(x *crossing, d *Delivery) *Delivery {
-				d.KeepSpare(nil)
+				d.KeepBackup(nil)
 				d.notes.fetch = 0 // only the original says that it has one
-				return d.spare.d
+				return d.backup.d
 			},
-			differs: []string{"deadLetter", "job", "onCredit", "reached"},
+			differs: []string{"deadLetter", "job", "onCredit", "visited"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -97,11 +97,11 @@ func TestDerive_MessageOfAPublishedRunIsNotReturnable(t *testing.T) {
 	x.send(1, 3)
 	d := x.run
 	d.Here = true
-	if !d.Next(x.from.conn).Returnable() {
+	if !d.NextMessage(x.from.conn).Returnable() {
 		t.Error("a message that went nowhere else is not returnable")
 	}
 	d.Redirect("subscription", "topic")
-	if d.Next(x.from.conn).Returnable() {
+	if d.NextMessage(x.from.conn).Returnable() {
 		t.Error("a published message is returnable")
 	}
 }
@@ -111,8 +111,8 @@ func TestDelivery_EntersEachAddressOnce(t *testing.T) {
 	d := new(Delivery)
 	check := func(when string, at Address, sequence uint64, priority uint8) {
 		t.Helper()
-		if d.At() != at || d.before != sequence || d.Priority != priority {
-			t.Errorf("%s: got message %d with priority %d, at the right address: %t", when, d.before, d.Priority, d.At() == at)
+		if d.At() != at || d.sequence != sequence || d.Priority != priority {
+			t.Errorf("%s: got message %d with priority %d, at the right address: %t", when, d.sequence, d.Priority, d.At() == at)
 		}
 	}
 	d.AssignTo(first, 5, 1)

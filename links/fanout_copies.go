@@ -45,7 +45,7 @@ func (d *Delivery) newShareCopy(by *transport.Conn) (c *Copy, unlisted bool) {
 	}
 	c = copyPool.Get().(*Copy)
 	c.wide = wide
-	c.loose = loose
+	c.unlisted = loose
 	if wide {
 		d.from.holder().Charge(copyBytes)
 	}
@@ -82,7 +82,7 @@ func (d *Delivery) takeFromStock() *Copy {
 func (d *Delivery) recycleCopies() {
 	for i, c := range d.copies {
 		d.copies[i] = nil
-		if c == &d.one {
+		if c == &d.firstCopy {
 			continue
 		}
 		*c = (Copy{})
@@ -105,7 +105,7 @@ func (d *Delivery) free(c *Copy) {
 	if c.wide {
 		d.from.holder().Charge(-copyBytes)
 	}
-	if c.loose || (c.wide && d.unlistCopy(c)) {
+	if c.unlisted || (c.wide && d.unlistCopy(c)) {
 		*c = Copy{}
 		copyPool.Put(c)
 	}

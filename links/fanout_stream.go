@@ -32,12 +32,12 @@ type streamCopies struct {
 // Copy creates the copy of the streamed message d for this Outlet (egress queue), to be passed to BindAll. It returns nil if
 // no link to the next router is available now.
 func (o *Outlet) Copy(d *Delivery, by *transport.Conn) *Copy {
-	s := o.route(d, by)
+	s := o.chooseLink(d, by)
 	if s == nil {
 		return nil
 	}
 	c := copyPool.Get().(*Copy)
-	o.initCopy(c, d, s)
+	o.initShareCopy(c, d, s)
 	c.relay()
 	c.park()
 	return c
@@ -118,7 +118,7 @@ func (o *Outlet) Replace(c *Copy, by *transport.Conn) *Copy {
 // account, which pauses the sender of an incomplete message as the account of a stream link would.
 func (o *Outlet) SuspendedCopy(d *Delivery) *Copy {
 	c := copyPool.Get().(*Copy)
-	o.initCopy(c, d, o.link)
+	o.initShareCopy(c, d, o.link)
 	c.suspended = true
 	c.account = new(account)
 	c.account.budget.High, c.account.budget.Low = o.account.budget.High, o.account.budget.Low
@@ -147,7 +147,7 @@ func (c *Copy) passShareTo(n *Copy, by *transport.Conn) {
 	c.unpark()
 	c.uncharge(by)
 	c.account.letGo(d.from, by)
-	c.leaveLink(false, by)
+	c.releaseStreamLink(false, by)
 	d.mu.Lock()
 	n.charge(d.Content.Size())
 	d.copies = append(d.copies, n)

@@ -51,11 +51,11 @@ func forbiddenForDelivery(t *testing.T, s deliveryState, e deliveryEvent) {
 	was := d.state.Swap(uint32(s))
 	wantInternalError(t, x.from.conn, e, s, func() {
 		d.settle(e, d.id, 1)
-		d.owed++
+		d.unsettled++
 	})
 	if got := deliveryState(d.state.Swap(was)); got != s {
 		t.Errorf("it has become %v", got)
 	}
-	d.owed = 1
+	d.unsettled = 1
 	x.end()
 }

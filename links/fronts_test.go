@@ -16,7 +16,7 @@ import (
 
 // arriving is a whole message that has come on a link.
 func arriving(r *Receiver, b []byte) *Delivery {
-	d := &Delivery{from: r, whole: true, envelope: envelope{Priority: defaultPriority}, Arrived: 1e9}
+	d := &Delivery{from: r, singleFrame: true, envelope: envelope{Priority: defaultPriority}, Arrived: 1e9}
 	c := buffers.GetChunk(nil, len(b))
 	copy(c.Bytes(), b)
 	d.Content.SetWhole(c.Slice(0, len(b)))

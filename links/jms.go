@@ -48,12 +48,12 @@ func (d *Delivery) JMSDestination() (capability string, mixed bool) {
 		return jmsDestinationIn(d.beginning(section.to), d.notes.all), false
 	}
 	messages := d.Content.Messages(0, int(d.n))
-	if !d.varies {
+	if !d.annotationsVary {
 		messages = messages[:1]
 	}
 	for i, m := range messages {
 		entries, _ := annotationsAt(m.Bytes(), section.from)
-		if !d.varies {
+		if !d.annotationsVary {
 			entries = d.notes.all
 		}
 		next := jmsDestinationIn(m.Bytes(), entries)

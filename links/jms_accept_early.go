@@ -23,11 +23,11 @@ func (s *Sender) AcceptWhenSent() { s.acceptsSent = true }
 func (c *Copy) acceptEarly() {
 	s := c.to
 	switch {
-	case c.told != 0, c.d.presettled != 0, c.d.Fetched():
+	case c.toldOutcome != 0, c.d.presettled != 0, c.d.Fetched():
 	case !c.awaitsOutcome(): // the message is being sent again after a failure or a rollback
-		c.accepted = true
+		c.acceptedEarly = true
 	case s.awaitedOutcomes() <= maxAcceptedEarly:
 		c.resolveForReceiver(&messaging.Accepted)
-		c.accepted = true
+		c.acceptedEarly = true
 	}
 }

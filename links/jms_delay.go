@@ -35,15 +35,15 @@ func (d *Delivery) FromBroker() bool { return d.from.peer.Broker || d.from.Info(
 // Scheduled reports whether the message, or any message of a run (a batch), asks for a delay or for a delivery time in the
 // future. It is called before d is forwarded.
 func (d *Delivery) Scheduled() bool {
-	return (d.notes.items > 0 || d.varies) && d.format == 0 && d.hasSchedule()
+	return (d.notes.items > 0 || d.annotationsVary) && d.format == 0 && d.hasSchedule()
 }
 
 func (d *Delivery) hasSchedule() bool {
 	section := d.notes.section
-	if d.n == 1 || !d.varies {
+	if d.n == 1 || !d.annotationsVary {
 		return ScheduledIn(section.of(d.beginning(section.to)))
 	}
-	for _, m := range d.rest() {
+	for _, m := range d.remainingMessages() {
 		annotations, _ := annotationsAt(m.Bytes(), section.from)
 		if ScheduledIn(m.Bytes()[section.from:annotations.entries.to]) {
 			return true

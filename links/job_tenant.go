@@ -48,7 +48,7 @@ func (p *Peer) depthFrom(stated uint64) int {
 // values. The caller must not hold the lock of an address.
 func (c *Copy) appendTenant(out []byte, p *Peer) (_ []byte, items int) {
 	job := c.d.Job()
-	if job.IsJob() && job.TenantDepth() == 0 && c.home().OfTenant(c.d.from.Conn()) {
+	if job.IsJob() && job.TenantDepth() == 0 && c.boundAddress().OfTenant(c.d.from.Conn()) {
 		job.RaiseTenantDepth(1)
 	}
 	depth := job.TenantDepth()

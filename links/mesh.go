@@ -15,7 +15,7 @@ import (
 // takes credit of the router. What the sender has written may not stand there: behind something
 // else "amqp:/q" is another address for the routers on the way.
 func (c *Copy) SendTo(prefix, address string, credit bool) {
-	c.prefix, c.address, c.onCredit = prefix, address, credit
+	c.routerPrefix, c.remoteAddress, c.onCredit = prefix, address, credit
 }
 
 // Strip takes off the first n bytes of the message's address: they have led to this
@@ -24,7 +24,7 @@ func (c *Copy) SendTo(prefix, address string, credit bool) {
 func (d *Delivery) Strip(n int, credit, settled bool) {
 	d.Here, d.onCredit = true, credit
 	if settled && d.presettled == 0 {
-		d.presettled = presettledBefore
+		d.presettled = presettledUpstream
 	}
 	d.to = append(d.to[:0], d.to[n:]...)
 }
@@ -53,7 +53,7 @@ func (d *Delivery) Before(o *Delivery) bool {
 	if d.from == o.from && d.id != o.id {
 		return d.idAt(d.taken).Less(o.idAt(o.taken))
 	}
-	return d.before+uint64(d.taken) < o.before+uint64(o.taken) // both have come with one read
+	return d.sequence+uint64(d.taken) < o.sequence+uint64(o.taken) // both have come with one read
 }
 
 // Returned reports whether the message has come back from a receiver or from another router.
@@ -79,7 +79,7 @@ func (d *Delivery) Body() []byte {
 // Own tells that the message is one of a router itself, so that no link counts it. It is
 // called under the lock of the sender's connection, before the message is forwarded.
 func (d *Delivery) Own() {
-	d.own = true
+	d.isControl = true
 	c := &d.from.Counters
 	c.Deliveries--
 	c.Bytes -= uint64(d.Size())
@@ -147,6 +147,6 @@ func (s *Sender) writeOwn(o *transport.Output) {
 func (p *Peer) AppendOwn(b []byte, to string) []byte {
 	b = (&messaging.Header{HasPriority: true, Priority: 9}).Append(b)
 	d := Delivery{envelope: envelope{to: []byte(to), notes: notes{hasTo: true}}}
-	b, _ = d.annotate(b, nil, p, &d.one, "")
+	b, _ = d.annotate(b, nil, p, &d.firstCopy, "")
 	return b
 }

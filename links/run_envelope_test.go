@@ -49,7 +49,7 @@ func FuzzSharedEnvelope(f *testing.F) {
 			if _, refusal := alone.open(p, true, false); refusal != nil || !bytes.Equal(alone.to, d.to) {
 				t.Fatalf("goes to %q; alone to %q, %v", d.to, alone.to, refusal)
 			}
-			d.varies = varies
+			d.annotationsVary = varies
 			for _, to := range peers {
 				got, i := d.annotate(nil, b, to, new(Copy), "")
 				want, j := alone.annotate(nil, b, to, new(Copy), "")

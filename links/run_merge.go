@@ -19,10 +19,10 @@ import (
 // Merging happens under the lock of the sender's connection, before any address has seen the messages.
 
 // idOffsets holds, for each message of a batch, its delivery-id minus that of the first message. The offsets ascend.
-type idOffsets [longestRun]uint16
+type idOffsets [maxRunLen]uint16
 
 // topicList holds the topic of each message of a batch.
-type topicList [longestRun]string
+type topicList [maxRunLen]string
 
 var (
 	idOffsetsPool = sync.Pool{New: func() any { return new(idOffsets) }}
@@ -33,7 +33,7 @@ var (
 // the caller's reference to e. If e cannot join d, Merge changes nothing and returns false. It is called under the lock of
 // the connection on which both arrived, before they are forwarded.
 func (d *Delivery) Merge(e *Delivery) bool {
-	fits := e.n <= 1 && d.n != longestRun
+	fits := e.n <= 1 && d.n != maxRunLen
 	if !fits || !d.mergeable() || !e.mergeable() || !d.treatedLike(e) {
 		return false
 	}
@@ -48,10 +48,10 @@ func (d *Delivery) Merge(e *Delivery) bool {
 		return false
 	}
 	d.addTopic(e.topic)
-	d.add(message, varies)
-	d.counted.Store(d.Content.Size())
+	d.appendMessage(message, varies)
+	d.linkBytes.Store(d.Content.Size())
 	e.Content.SetWhole(buffers.Slice{}) // d has taken over the reference to the bytes
-	e.uncounted = true
+	e.linkBytesReleased = true
 	e.Release()
 	return true
 }
@@ -59,12 +59,12 @@ func (d *Delivery) Merge(e *Delivery) bool {
 // mergeable reports whether d may take part in a merge: its messages qualify for a batch, and nothing else depends on d.
 // In particular, d has not been forwarded or split into shares for several destinations, and has no parent Delivery.
 func (d *Delivery) mergeable() bool {
-	independent := d.parent == nil && d.cutFrom == nil
+	independent := d.parent == nil && d.forkedRun == nil
 	return d.batchable() && independent && d.unforwarded() && d.notes.mixed == nil
 }
 
 // unforwarded reports whether d has reached no address, and has not been split into shares.
-func (d *Delivery) unforwarded() bool { return d.address == nil && d.reached == nil && d.Shares() == 0 }
+func (d *Delivery) unforwarded() bool { return d.address == nil && d.visited == nil && d.Shares() == 0 }
 
 // treatedLike reports whether d and e arrived on the same link at the same time, and are settled, routed and counted in the
 // same way. Their topics may differ.
@@ -92,14 +92,14 @@ func (d *Delivery) takeOverID(e *Delivery) bool {
 		d.ids[d.n] = uint16(offset)
 	}
 	d.session.Assume(e.id, d)
-	d.owed++
+	d.unsettled++
 	e.Release() // the reference that the session's table held
 	return true
 }
 
 // allUnsettled reports whether all messages of d are still in the table of unsettled deliveries of the sender's session.
 func (d *Delivery) allUnsettled() bool {
-	return d.owed == d.n && deliveryState(d.state.Load()) == deliveryUnsettled
+	return d.unsettled == d.n && deliveryState(d.state.Load()) == deliveryUnsettled
 }
 
 // idAt returns the incoming delivery-id of the message at index at.

@@ -168,8 +168,8 @@ func TestRun_WhoJoins(t *testing.T) {
 	notes := func(s string) encoding.Map { return encoding.Map{{Key: amqp.Symbol("x"), Value: s}} }
 	urgent := message(messaging.Message{Header: &messaging.Header{HasPriority: true, Priority: 9}, Body: "a"})
 	noted := message(messaging.Message{MessageAnnotations: notes("a"), Body: "a"})
-	small, large := peer.Message(make([]byte, runBelow-9)), peer.Message(make([]byte, runBelow-8))
-	if len(small) != runBelow-1 || len(large) != runBelow {
+	small, large := peer.Message(make([]byte, runMessageLimit-9)), peer.Message(make([]byte, runMessageLimit-8))
+	if len(small) != runMessageLimit-1 || len(large) != runMessageLimit {
 		t.Fatal(len(small), len(large))
 	}
 	both := func(a, b []byte) []any {

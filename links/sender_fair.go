@@ -51,8 +51,8 @@ var creditPrefix = []byte("/$sluice.1/")
 // flow returns the flow that the messages of c belong to.
 func (c *Copy) flow() flowKey {
 	d := c.d
-	key := flowKey{address: c.home(), priority: d.Priority}
-	addressedByTo := c.prefix == "" && c.outlet.subscription == nil && d.from.anonymous
+	key := flowKey{address: c.boundAddress(), priority: d.Priority}
+	addressedByTo := c.routerPrefix == "" && c.outlet.subscription == nil && d.from.anonymous
 	if addressedByTo && (c.outlet.hop != nil || c.to.hop != nil) {
 		key.to = d.hashTo()
 	}
@@ -90,7 +90,7 @@ func (s *Sender) NextPriority() (priority int, group any) {
 		c = s.taken[s.next].c
 	}
 	switch {
-	case c == nil, c.d.own, s.own.Load() != nil: // only a drain or an abort can be due, or credit control messages are waiting
+	case c == nil, c.d.isControl, s.own.Load() != nil: // only a drain or an abort can be due, or credit control messages are waiting
 		return transport.ControlPriority, nil
 	case s.stream:
 		group = c.outlet
@@ -126,7 +126,7 @@ func (s *Sender) sortQueue() {
 		return
 	}
 	for i := sorted; i < len(queue); i++ {
-		if it := &queue[i]; !it.compact && !it.c.multi {
+		if it := &queue[i]; !it.compact && !it.c.ofShare {
 			it.compactContent() // Sender.compact only looks at the end of the queue
 		}
 	}
@@ -135,7 +135,7 @@ func (s *Sender) sortQueue() {
 
 // sharesTurnWith reports whether the item is sent right after previous, because both are small jobs of one offer. Alternating
 // between the offers of many queues job by job would cost both routers a visit to another address for each job.
-func (it *item) sharesTurnWith(previous *item) bool {
+func (it *queuedCopy) sharesTurnWith(previous *queuedCopy) bool {
 	sameOffer := it.c.heir() != nil && it.c.outlet == previous.c.outlet && it.priority == previous.priority
 	return sameOffer && it.start-previous.start < offerTurnBytes
 }
@@ -143,12 +143,12 @@ func (it *item) sharesTurnWith(previous *item) bool {
 // mergeTail sorts the items from the index sorted on, and merges them into the items before. It works from the back, so that it
 // moves each item once. A binary search would be wrong: the rest of a batch that promoteOldest has moved may be at the front, out of
 // order.
-func mergeTail(queue []item, sorted int) {
+func mergeTail(queue []queuedCopy, sorted int) {
 	added := slices.Clone(queue[sorted:])
 	for i := range added {
 		added[i].order = uint32(i)
 	}
-	slices.SortFunc(added, func(a, b item) int { // several times as fast as a stable sort
+	slices.SortFunc(added, func(a, b queuedCopy) int { // several times as fast as a stable sort
 		return cmp.Or(compareItems(a, b), cmp.Compare(a.order, b.order))
 	})
 	for i, it := range slices.Backward(added) {
@@ -161,7 +161,7 @@ func mergeTail(queue []item, sorted int) {
 }
 
 // compareItems orders items by descending priority, and then by start time.
-func compareItems(a, b item) int {
+func compareItems(a, b queuedCopy) int {
 	if a.priority != b.priority {
 		return cmp.Compare(b.priority, a.priority)
 	}
@@ -170,7 +170,7 @@ func compareItems(a, b item) int {
 
 // advance is called before the first message of queue is taken. It moves the oldest message to the front if that is due for
 // a turn, and advances the virtual time to the start time of the message at the front.
-func (q *fairQueue) advance(queue []item) {
+func (q *fairQueue) advance(queue []queuedCopy) {
 	if queue[0].c.d.Priority <= queue[len(queue)-1].c.d.Priority {
 		q.passed = 0
 	} else {
@@ -185,7 +185,7 @@ func (q *fairQueue) advance(queue []item) {
 }
 
 // promoteOldest compares the first message of each priority, and moves the oldest to the front.
-func promoteOldest(queue []item) {
+func promoteOldest(queue []queuedCopy) {
 	oldest := 0
 	seen := 0
 	for i := range queue {

@@ -9,16 +9,16 @@ import (
 // Merging gives the order of a stable sort, however the items arrive.
 func TestMergeTail(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	var queue, want []item
+	var queue, want []queuedCopy
 	for range 200 {
 		sorted := len(queue)
 		for range random.IntN(40) {
-			it := item{c: new(Copy), priority: uint8(random.IntN(3)), start: 1 + random.Int64N(20)}
+			it := queuedCopy{c: new(Copy), priority: uint8(random.IntN(3)), start: 1 + random.Int64N(20)}
 			queue, want = append(queue, it), append(want, it)
 		}
 		mergeTail(queue, sorted)
 		slices.SortStableFunc(want, compareItems)
-		if !slices.EqualFunc(queue, want, func(a, b item) bool { return a.c == b.c }) {
+		if !slices.EqualFunc(queue, want, func(a, b queuedCopy) bool { return a.c == b.c }) {
 			t.Fatalf("the order is wrong after %d items have joined %d", len(queue)-sorted, sorted)
 		}
 	}
@@ -38,9 +38,9 @@ func TestSortQueue_OffersTakeLongerTurns(t *testing.T) {
 			outlet := &Outlet{hop: &Hop{heir: c.heir}, address: new(someAddress)}
 			for range 6 {
 				job := sentCopy()
-				job.outlet, job.n, job.multi = outlet, 1, true
+				job.outlet, job.n, job.ofShare = outlet, 1, true
 				job.d.n, job.d.largest, job.d.address = 2, 1024, outlet.address
-				s.taken = append(s.taken, item{c: job})
+				s.taken = append(s.taken, queuedCopy{c: job})
 			}
 		}
 		s.sortQueue()

@@ -52,8 +52,8 @@ func (s *Sender) keepRemainder(c *Copy) bool {
 		return false
 	}
 	r := &remainder{id: c.id}
-	if len(c.rest) > 0 {
-		r.addCopy(holder, c.rest)
+	if len(c.unsentHead) > 0 {
+		r.addCopy(holder, c.unsentHead)
 	}
 	for more := true; more; {
 		var part buffers.Slice

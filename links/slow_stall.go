@@ -149,10 +149,10 @@ func overLimit(why string) messaging.DeliveryState {
 func (r *Receiver) refuse(outcome messaging.DeliveryState) {
 	m := &r.current
 	r.reportRejection(m.d, outcome)
-	m.d.refusal = &outcome
+	m.d.abortOutcome = &outcome
 	m.state = messageDiscarded
 	for _, b := range m.branches {
-		b.refusal = &outcome
+		b.abortOutcome = &outcome
 	}
 	m.abortOrdered()
 	for _, b := range m.branches {
@@ -165,8 +165,8 @@ func (r *Receiver) refuse(outcome messaging.DeliveryState) {
 // GivenUp returns the outcome of an aborted message: the one that was passed to Receiver.refuse, or the zero state if the
 // message was aborted in another way, for example by its sender.
 func (d *Delivery) GivenUp() messaging.DeliveryState {
-	if d.refusal != nil {
-		return *d.refusal
+	if d.abortOutcome != nil {
+		return *d.abortOutcome
 	}
 	return messaging.DeliveryState{}
 }

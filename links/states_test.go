@@ -175,8 +175,8 @@ func TestDeliveryStates(t *testing.T) {
 		abortedBySender: func(x *crossing) { x.from.write(peer.Abort(0)) },
 		senderGone:      func(x *crossing) { x.from.write(peer.Detach(0, true)) },
 		scattered: func(x *crossing) {
-			for d := x.run; d.Left() > 0; {
-				x.back = append(x.back, d.Next(x.from.conn))
+			for d := x.run; d.Remaining() > 0; {
+				x.back = append(x.back, d.NextMessage(x.from.conn))
 			}
 			x.run.Release()
 		},

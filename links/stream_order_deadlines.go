@@ -111,7 +111,7 @@ func (o *orderedStream) recall(at Address) {
 		}
 		var next *Sender
 		p.d.mu.Lock()
-		if len(p.d.copies) == 1 && p.d.copies[0].relayed && !p.d.copies[0].multi {
+		if len(p.d.copies) == 1 && p.d.copies[0].relayed && !p.d.copies[0].ofShare {
 			next = p.d.copies[0].to
 		}
 		k := p.ticket

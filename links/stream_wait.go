@@ -79,7 +79,7 @@ func (o *obstacle) raise(to obstacle) {
 // streamWait returns Status.Stream for an outgoing link.
 func (s *Sender) streamWait() StreamWait {
 	if _, awaits := s.Awaited(); awaits {
-		return StreamWait{Cause: streamCauseNames[waitsForSender], At: s.current.home()}
+		return StreamWait{Cause: streamCauseNames[waitsForSender], At: s.current.boundAddress()}
 	}
 	return StreamWait{}
 }
@@ -144,8 +144,8 @@ func (r *Receiver) obstacleOf(d *Delivery) (found obstacle) {
 	bound := d.bound
 	atTurnstile := d.part != nil && d.part.ticket != nil && !d.part.ticket.passed
 	for _, c := range d.copies {
-		if !c.closed && (c.encoded == 0 || c.account.holds(r)) {
-			stopped = append(stopped, obstacle{at: c.home(), link: c.to})
+		if !c.accountClosed && (c.encoded == 0 || c.account.holds(r)) {
+			stopped = append(stopped, obstacle{at: c.boundAddress(), link: c.to})
 		}
 	}
 	d.mu.Unlock()

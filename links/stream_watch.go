@@ -66,7 +66,7 @@ func (r *Receiver) freeKeptIfPaused() {
 		upload := d.Upload()
 		d.mu.Lock()
 		for _, c := range d.copies {
-			if c.closed {
+			if c.accountClosed {
 				continue
 			}
 			s := c.to

@@ -67,7 +67,7 @@ const traceAnnotation = "x-opt-" + traceparentKey
 // traceparent returns the value in the message-annotations or else the application-properties of a message; nil if there is none.
 func traceparent(b []byte) []byte {
 	for at := 0; ; {
-		section := sectionOf(b[at:])
+		section := firstSection(b[at:])
 		if section == 0 || section > messaging.SectionApplicationProperties {
 			return nil
 		}
@@ -125,7 +125,7 @@ func (r *Receiver) traced(b []byte) bool {
 	if r.budgets.Trace == nil {
 		return false
 	}
-	s := sectionOf(b)
+	s := firstSection(b)
 	r.chosen = r.chosen || r.turn()
 	return r.chosen || s != 0 && s <= messaging.SectionApplicationProperties && traceparent(b) != nil
 }

@@ -201,10 +201,10 @@ func (c *Copy) disposedPosting(p *transport.Disposition) (settled bool) {
 	case !p.Settled && !outcome.IsTerminal():
 		return false
 	case !p.Settled:
-		c.confirm(p)
+		c.settleAtReceiver(p)
 	case !outcome.IsTerminal():
 		outcome = messaging.Accepted
 	}
-	c.settle(&outcome)
+	c.endWithOutcome(&outcome)
 	return true
 }

@@ -64,7 +64,7 @@ func (n *Anonymous) rejectWaitingJobs(a *Address, r *links.Receiver, batch []*li
 	}
 	refusal := amqp.Errorf(amqp.CondResourceLimitExceeded,
 		"the job would have to wait, and unfinished jobs already fill the router's memory; start their workers, or raise memoryLimit")
-	return slices.DeleteFunc(links.Singly(batch), func(d *links.Delivery) bool {
+	return slices.DeleteFunc(links.SplitRuns(batch), func(d *links.Delivery) bool {
 		if d.Presettled() {
 			return false
 		}

@@ -16,7 +16,7 @@ import (
 //
 // A message waits at the router of the auto-link, or at that of the exchange. It waits there before it is routed, in a
 // pending.Queue, because it has no receiver on arrival or because it has come back without finding one
-// (links.Delivery.KeepSpare). The credit of the auto-link bounds the number of such messages.
+// (links.Delivery.KeepBackup). The credit of the auto-link bounds the number of such messages.
 //
 // The messages are routed again when the credit gate of the address changes, and by the sweep. They are released when their
 // link ends or stops, and when the router shuts down.
@@ -137,21 +137,21 @@ func (a *Address) holdsFetched(r *links.Receiver) bool {
 	return set.spread != nil || (r.Peer().Broker && (fansOut || set.waitlists != nil))
 }
 
-// holdFetched adds the fetched messages of a batch that have to wait to the waitlist of a, and keeps spares of the others. It
+// holdFetched adds the fetched messages of a batch that have to wait to the waitlist of a, and keeps backups of the others. It
 // returns the messages that are to be routed now.
-func (p *dispatcher) holdFetched(a *Address, batch []*links.Delivery) (rest []*links.Delivery) {
+func (p *batchRouter) holdFetched(a *Address, batch []*links.Delivery) (rest []*links.Delivery) {
 	if !a.holdsFetched(p.r) || !slices.ContainsFunc(batch, (*links.Delivery).MayAwaitReceiver) {
 		return batch
 	}
 	from := p.origin
 	w := a.waitlistOf(p.r.Conn())
-	keepsSpares := p.retriesFetched || p.r.AffordsSpare()
+	keepsBackups := p.retriesFetched || p.r.AffordsBackup()
 	cameBack := func(d *links.Delivery) { a.fetchedCameBack(from, d) }
 	var s *spreader
 	if x := a.resolvers.load().spread; x != nil {
 		s = &spreader{Spread: x, p: p, a: a, own: a.receives(batch[0].Provenance)}
 	}
-	batch = links.Singly(batch)
+	batch = links.SplitRuns(batch)
 	rest = batch[:0]
 	for _, d := range batch {
 		switch {
@@ -164,15 +164,15 @@ func (p *dispatcher) holdFetched(a *Address, batch []*links.Delivery) (rest []*l
 				w.add(a.resolvers.load().spread, from, d)
 				continue
 			}
-		case keepsSpares:
-			d.KeepSpare(cameBack)
+		case keepsBackups:
+			d.KeepBackup(cameBack)
 		}
 		rest = append(rest, d)
 	}
 	return rest
 }
 
-// fetchedCameBack takes the spare of a message that has found no receiver. The origin is the target of its link.
+// fetchedCameBack takes the backup of a message that has found no receiver. The origin is the target of its link.
 func (a *Address) fetchedCameBack(from origin, d *links.Delivery) {
 	r := d.From()
 	var w *waitlist
@@ -304,7 +304,7 @@ func (a *Address) retryWaitlist(w *waitlist) {
 	w.forgetTargets()
 	defer clear(w.failed)
 	pending.Resume(&w.queue, func(from origin, batch []*links.Delivery) {
-		p := newDispatcher(batch[0].From(), from)
+		p := newBatchRouter(batch[0].From(), from)
 		p.retriesFetched = true
 		p.route(a, batch)
 		p.close()

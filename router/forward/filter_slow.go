@@ -118,7 +118,7 @@ func (a lockedAddress) nearestWithFilters() (found *Destination) {
 	return found
 }
 
-// payer returns the memory quota (Holder) that identifies the connection to be charged for the next turn: that of the
+// payer returns the memory quota (Holder) that identifies the connection to be charged for the next quantum: that of the
 // culprit, or else that of the next message's sender. The backlog must not be empty.
 func (b *filterBacklog) payer() *buffers.Holder {
 	if dest := b.culprit(); dest != nil && dest.owner() != nil {

@@ -90,7 +90,7 @@ func (a lockedAddress) reviewOwnClaim(now int64) {
 	hasWorker := a.surveyQueues(c, add)
 	switch {
 	case !a.SingleActive:
-		a.groups.surveyTurns(c.stopRank, add)
+		a.groups.surveyLeases(c.stopRank, add)
 		if len(a.dests.list) == 0 || c.own.Groups == 0 || c.line.count > 0 {
 			c.movedAt = now
 		}
@@ -141,8 +141,8 @@ func (a lockedAddress) surveyQueues(c *claims, add func(precedence.Groups, int64
 	return hasWorker
 }
 
-// surveyTurns calls add for the job that each group has out. The router's own jobs have the rank stopRank, unless that is 0.
-func (gs *groups) surveyTurns(stopRank int64, add func(precedence.Groups, int64)) {
+// surveyLeases calls add for the job that each group has out. The router's own jobs have the rank stopRank, unless that is 0.
+func (gs *groups) surveyLeases(stopRank int64, add func(precedence.Groups, int64)) {
 	for _, g := range gs.byHash {
 		if stopRank != 0 && !g.fromRouter {
 			add(precedence.GroupOf(g.id), stopRank)

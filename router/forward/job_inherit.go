@@ -28,7 +28,7 @@ func (a lockedAddress) adoptQueued() bool {
 		return false
 	}
 	var jobs []entry
-	for q := range a.waits.queues { // a job in the line of a message group is adopted when it gets its turn
+	for q := range a.waits.queues { // a job in the line of a message group is adopted when it gets the lease
 		if q.count == 0 || !q.head().Job().AwaitsAdoption() {
 			continue
 		}

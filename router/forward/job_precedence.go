@@ -87,7 +87,7 @@ func (a lockedAddress) claimedGroups(d *links.Delivery) (groups precedence.Group
 	if a.SingleActive {
 		return precedence.All
 	}
-	for nth := range d.Left() {
+	for nth := range d.Remaining() {
 		groups |= precedence.GroupOf(d.Job().GroupID(nth))
 	}
 	return groups
@@ -182,7 +182,7 @@ func (a lockedAddress) awaitsClaim(d *links.Delivery) bool {
 
 // queueBehindClaim puts a single job that is in no queue into the line.
 func (a lockedAddress) queueBehindClaim(d *links.Delivery, by *transport.Conn) {
-	d.Job().EndTurn(by)
+	d.Job().EndLease(by)
 	a.wait(&a.claims().line, newEntry(d), by)
 }
 
@@ -192,7 +192,7 @@ func (a lockedAddress) returnsBehindClaim(e entry, by *transport.Conn) bool {
 	if e.kind != ownedEntry || e.d.Len() > 1 || attemptsOf(e.d).State() == retry.Final || !a.awaitsClaim(e.d) {
 		return false
 	}
-	e.d.Job().EndTurn(by)
+	e.d.Job().EndLease(by)
 	a.putBack(&a.claims().line, []entry{e})
 	return true
 }

@@ -74,7 +74,7 @@ func (a lockedAddress) acceptEarly(d *links.Delivery, by *transport.Conn) {
 	case a.memory().Short():
 	case a.burdensSender(d) && !d.From().Peer().Router: // a router's connection may be using its quota for other senders
 	case !d.Complete(), d.Largest() > maxEarlyReply:
-	case d.Shares() > 0, d.IsBranch(), d.Left() < d.Len(): // its outcome also depends on other destinations or messages
+	case d.Shares() > 0, d.IsBranch(), d.Remaining() < d.Len(): // its outcome also depends on other destinations or messages
 	default:
 		if !d.AcceptedEarly() {
 			a.displaceAbandoned(now(by))

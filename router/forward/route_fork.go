@@ -20,8 +20,8 @@ func split(d *links.Delivery, whole bool, by *transport.Conn) iter.Seq[*links.De
 			yield(d)
 			return
 		}
-		for d.Left() > 0 {
-			yield(d.Next(by))
+		for d.Remaining() > 0 {
+			yield(d.NextMessage(by))
 		}
 		d.Release()
 	}

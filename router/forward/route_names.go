@@ -5,9 +5,9 @@ import (
 	"hash/maphash"
 )
 
-// A nameCache caches the results of address lookups and subscription matches while a dispatcher routes one batch of an
+// A nameCache caches the results of address lookups and subscription matches while a batchRouter routes one batch of an
 // anonymous link, so that a name which many messages have is normally resolved once. The cache is reset after each batch,
-// and therefore needs no invalidation when addresses, subscriptions or rules change. It belongs to its dispatcher, and has
+// and therefore needs no invalidation when addresses, subscriptions or rules change. It belongs to its batchRouter, and has
 // no lock.
 type nameCache struct {
 	// slots maps the hash of a name to an index into entries. Slots are not cleared by reset, and names may collide, so find

@@ -19,14 +19,14 @@ type StuckGroup struct {
 	Held   bool          // it has not come back
 }
 
-// A job that has had its turn for long enough counts as stuck if one of these applies. Other jobs are merely long.
+// A job that has had its lease for long enough counts as stuck if one of these applies. Other jobs are merely long.
 const (
 	stuckFactor   = 10  // it takes this many times as long as the recent jobs of its address, if there are any
 	stuckFailures = 3   // it has failed this often
 	stuckLine     = 100 // this many jobs wait for it, so that their producer may soon run out of credit
 )
 
-// StuckGroups returns the groups whose job has had its turn for at least minimum, and is stuck. The router of the job's worker
+// StuckGroups returns the groups whose job has had its lease for at least minimum, and is stuck. The router of the job's worker
 // reports it even if no job waits there, since the group's producers may be anywhere. It takes the lock of the address.
 func (a *Address) StuckGroups(now int64, minimum time.Duration) (list []StuckGroup) {
 	la := a.lock()
@@ -44,7 +44,7 @@ func (a *Address) StuckGroups(now int64, minimum time.Duration) (list []StuckGro
 			continue
 		}
 		atClient := g.isSent && g.worker.isClient()
-		unusual := took >= stuckFactor*la.groups.typicalTurn || g.failures >= stuckFailures || g.line.len() >= stuckLine
+		unusual := took >= stuckFactor*la.groups.typicalLease || g.failures >= stuckFailures || g.line.len() >= stuckLine
 		if unusual && (atClient || g.line.len() > 0) {
 			list = append(list, g.describe(now))
 		}

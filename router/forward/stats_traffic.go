@@ -47,7 +47,7 @@ func partyOf(p *links.Peer, waypoint bool) traffic.Party {
 // another address, as an exchange does, and they do not count as coming from a client or a broker.
 func (a *Address) countIngress(r *links.Receiver, batch []*links.Delivery, copies bool) {
 	a.enterBalance(r, batch)
-	n := uint64(links.Messages(batch))
+	n := uint64(links.CountMessages(batch))
 	a.counters().Ingress.Add(n)
 	switch party := partyOf(r.Peer(), r.Info().Waypoint); {
 	case r.Info().Class == links.RouterData:
@@ -76,7 +76,7 @@ func (a *Address) countViaEdge(r *links.Receiver, batch []*links.Delivery, mayBe
 func countOriginals(batch []*links.Delivery) (n uint64) {
 	for _, d := range batch {
 		if !d.CountedBefore() {
-			n += uint64(d.Left())
+			n += uint64(d.Remaining())
 		}
 	}
 	return n

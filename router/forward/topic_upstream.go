@@ -28,11 +28,11 @@ func (t *Topics) adoptUpstream(a *Address, spec subscription.Spec) {
 func (a *Address) IsUpstreamFeed() bool { return a.resolvers.load().upstream != nil }
 
 // publishUpstream publishes the jobs that an edge router has sent to a. The connection's guard has checked their topics.
-func (p *dispatcher) publishUpstream(a *Address, x *upstreamFeed, batch []*links.Delivery) {
+func (p *batchRouter) publishUpstream(a *Address, x *upstreamFeed, batch []*links.Delivery) {
 	la := a.lock()
 	p.unmeter(la, batch)
 	la.unlock(p.r.Conn())
-	for _, d := range links.Singly(batch) {
+	for _, d := range links.SplitRuns(batch) {
 		topic := x.spec.Address
 		if subscription.IsPattern(topic) {
 			topic = d.Topic()
@@ -65,7 +65,7 @@ func (p *publication) matchRepresented(x *upstreamFeed, name string) {
 
 // publishHandedOver publishes a job that the edge router hands over. That router takes every outcome but accepted for a refusal.
 // Each subscription gets a branch at once, because it cannot accept a share.
-func (p *dispatcher) publishHandedOver(d *links.Delivery) {
+func (p *batchRouter) publishHandedOver(d *links.Delivery) {
 	if len(p.plain)+len(p.filtered) == 0 {
 		p.r.Drop(d, messaging.Released)
 		return
@@ -80,6 +80,6 @@ func (p *dispatcher) publishHandedOver(d *links.Delivery) {
 	p.redirect(d, to[0])
 	p.flushPublishedBatch()
 	for _, s := range to {
-		p.addMatched(s, s.own(d.NextBranch(p.r.Conn())))
+		p.addMatched(s, s.own(d.BranchShare(p.r.Conn())))
 	}
 }

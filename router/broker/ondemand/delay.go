@@ -85,7 +85,7 @@ func (f *forwarder) rejectUnpromised(batch []*links.Delivery) []*links.Delivery 
 func dropScheduled(stats *forward.Stats, batch []*links.Delivery, outcomeOf func(*links.Delivery) messaging.DeliveryState) []*links.Delivery {
 	for _, d := range batch {
 		if d.Scheduled() && outcomeOf(d).IsTerminal() {
-			return slices.DeleteFunc(links.Singly(slices.Clone(batch)), func(d *links.Delivery) bool {
+			return slices.DeleteFunc(links.SplitRuns(slices.Clone(batch)), func(d *links.Delivery) bool {
 				if !d.Scheduled() {
 					return false
 				}

@@ -52,7 +52,7 @@ func (f *forwarder) route(batch []*links.Delivery) (plain []*links.Delivery) {
 		}
 		capability, mixed := d.JMSDestination()
 		if mixed {
-			rest := append(links.Singly(batch[i:i+1]), batch[i+1:]...)
+			rest := append(links.SplitRuns(batch[i:i+1]), batch[i+1:]...)
 			return append(plain, f.route(rest)...)
 		}
 		if !f.of.take(f, d, capability) {

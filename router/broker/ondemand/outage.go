@@ -84,7 +84,7 @@ func (t *target) attempt() {
 // connection at once.
 func (t *target) discardResent() (found bool) {
 	pending.Resume(&t.parked, func(f *forwarder, batch []*links.Delivery) {
-		for _, d := range links.Singly(slices.Clone(batch)) {
+		for _, d := range links.SplitRuns(slices.Clone(batch)) {
 			if !resent(d) {
 				t.parked.Add(f, d)
 				continue

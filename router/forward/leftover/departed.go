@@ -89,7 +89,7 @@ func Newest(queue iter.Seq[*links.Delivery], messages int, bytes int64, expendab
 	keepBytes := -bytes
 	for d := range queue {
 		if expendable(d) {
-			keepMessages += d.Left()
+			keepMessages += d.Remaining()
 			keepBytes += unboundBytes(d)
 		}
 	}
@@ -97,11 +97,11 @@ func Newest(queue iter.Seq[*links.Delivery], messages int, bytes int64, expendab
 		if !expendable(d) {
 			return false
 		}
-		keepMessages -= d.Left()
+		keepMessages -= d.Remaining()
 		keepBytes -= unboundBytes(d)
 		return keepMessages < 0 || keepBytes < 0
 	}
 }
 
 // unboundBytes is about the size of the messages of d that have no receiver yet.
-func unboundBytes(d *links.Delivery) int64 { return d.Size() * int64(d.Left()) / int64(d.Len()) }
+func unboundBytes(d *links.Delivery) int64 { return d.Size() * int64(d.Remaining()) / int64(d.Len()) }

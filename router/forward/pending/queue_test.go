@@ -79,7 +79,7 @@ func (f *fixture) sleep(d time.Duration) {
 }
 
 func (f *fixture) route(_ int, batch []*links.Delivery) {
-	for _, d := range links.Singly(batch) {
+	for _, d := range links.SplitRuns(batch) {
 		b := d.Content.Prefix(nil, int(d.Size()))
 		f.resumed += string(b[len(b)-1:])
 		f.link.Drop(d, messaging.Accepted)

@@ -46,7 +46,7 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 	restricted, named := g.of.Principal().Restricted(), g.NeedsTo()
 	if named && restricted {
 		if slices.ContainsFunc(batch, isJobsOfSeveralTopics) {
-			batch = links.Singly(batch)
+			batch = links.SplitRuns(batch)
 		}
 		batch = slices.DeleteFunc(batch, func(d *links.Delivery) bool { return g.astray(r, d) })
 	}
@@ -55,7 +55,7 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 	}
 	watched := restricted || g.of.Rights != nil || g.of.Local || g.of.OnRequest != nil
 	if (g.manages || named) && watched && slices.ContainsFunc(batch, g.requests) {
-		batch = slices.DeleteFunc(links.Singly(batch), func(d *links.Delivery) bool {
+		batch = slices.DeleteFunc(links.SplitRuns(batch), func(d *links.Delivery) bool {
 			return g.requests(d) && (restricted && g.diverts(r, d) || g.denies(r, d))
 		})
 		if g.of.Local {

@@ -105,7 +105,7 @@ func (g *guard) withValidUserIDs(r *links.Receiver, batch []*links.Delivery) []*
 	if !slices.ContainsFunc(batch, invalid) {
 		return batch
 	}
-	return slices.DeleteFunc(links.Singly(batch), func(d *links.Delivery) bool {
+	return slices.DeleteFunc(links.SplitRuns(batch), func(d *links.Delivery) bool {
 		refusal, why := g.judgeUserIDs(r, d)
 		if refusal != nil {
 			g.of.logForbidden(cmp.Or(r.Info().Address, string(d.To())), why)

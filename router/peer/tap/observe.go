@@ -50,7 +50,7 @@ func (a active) Arrived(batch []*links.Delivery) []*links.Delivery {
 		return batch
 	}
 	if a.cutsRun(batch) {
-		batch = links.Singly(batch)
+		batch = links.SplitRuns(batch)
 	}
 	for _, d := range batch {
 		if text, ok := addressOf(d, false); ok {

@@ -26,9 +26,9 @@ func TestEqualShares(t *testing.T) {
 			})
 		}
 		for range 10 {
-			repeat(&greedy, TurnSteps)
+			repeat(&greedy, QuantumSteps)
 		}
-		repeat(&modest, TurnSteps/10)
+		repeat(&modest, QuantumSteps/10)
 		time.Sleep(2 * time.Second)
 		half := int64(time.Second / stepTime / 2)
 		for _, steps := range []int64{greedy.Steps(), modest.Steps()} {

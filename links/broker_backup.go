@@ -9,21 +9,21 @@ import (
 // This file lets a fetched message (Delivery.Fetched) wait for a receiver instead of going back to its broker, which may
 // count each release towards a delivery limit.
 //
-// A router at which the message may have to wait keeps a spare: a second Delivery of the same bytes. If
-// the message is then released although no receiver has released it, the spare takes its place in the sender's session, and
+// A router at which the message may have to wait keeps a backup: a second Delivery of the same bytes. If
+// the message is then released although no receiver has released it, the backup takes its place in the sender's session, and
 // can be forwarded later. A receiver's own release is marked (settle.AsRefusal), so that it still reaches the broker.
 //
 // That router need not be the broker's. So when the broker's link ends or is stopped, its messages are recalled: a request
 // follows them from router to router, and they no longer wait.
 //
-// Spares are guarded by the lock of the sender's connection.
+// Backups are guarded by the lock of the sender's connection.
 
 // fetchFlags is the value of the annotation keyFetched. It is 0 without that annotation.
 type fetchFlags uint8
 
 const (
 	fetchedFlag  fetchFlags = 1 << iota
-	sparedFlag              // this router or an earlier one keeps a spare
+	backupFlag              // this router or an earlier one keeps a backup
 	recalledFlag            // the message was recalled before it was sent
 )
 
@@ -33,8 +33,8 @@ const maxGiveBacks = 5
 
 var recallRequest = settle.Modified(false, settle.KeyRecall)
 
-// A spare is the second Delivery of a fetched message. It counts at no link and no address until it is used.
-type spare struct {
+// A backup is the second Delivery of a fetched message. It counts at no link and no address until it is used.
+type backup struct {
 	d    *Delivery
 	wait func(*Delivery)
 }
@@ -42,19 +42,19 @@ type spare struct {
 // MayAwaitReceiver reports whether d is a fetched message that may wait for a receiver at this router. It is called under the
 // lock of the sender's connection, before d is forwarded.
 func (d *Delivery) MayAwaitReceiver() bool {
-	if !d.Fetched() || d.Settled() || d.spare != nil || d.isRecalled() {
+	if !d.Fetched() || d.Settled() || d.backup != nil || d.isRecalled() {
 		return false
 	}
 	alone := d.parent == nil && d.Shares() == 0 && d.part == nil && d.posting == nil
 	return alone && !d.from.gone && d.from.stop == mayGoOn
 }
 
-func (d *Delivery) isSpared() bool { return d.notes.fetch&sparedFlag != 0 }
+func (d *Delivery) hasBackup() bool { return d.notes.fetch&backupFlag != 0 }
 
-// isFailedProbe reports whether d, which has been released, is an exchange's branch of a spared message, and has found no receiver.
+// isFailedProbe reports whether d, which has been released, is an exchange's branch of a message with a backup, and has found no receiver.
 // An edge router cannot know that beforehand. The message goes on waiting, so the branch counts as if it had never been made.
 func (d *Delivery) isFailedProbe(outcome *messaging.DeliveryState) bool {
-	if !d.isSpared() || (outcome != nil && settle.Has(outcome, settle.KeyRefused)) {
+	if !d.hasBackup() || (outcome != nil && settle.Has(outcome, settle.KeyRefused)) {
 		return false
 	}
 	return d.original().reentered && d.upstream == upstreamNothing
@@ -72,30 +72,30 @@ func (d *Delivery) outgoingFetchFlags() fetchFlags {
 	return d.notes.fetch | fetchedFlag
 }
 
-// AffordsSpare reports whether the link's connection uses less than a quarter of its memory quota. Spares stay until the
+// AffordsBackup reports whether the link's connection uses less than a quarter of its memory quota. Backups stay until the
 // receivers settle, and at half of the quota they would stop a receiver that settles in batches.
-func (r *Receiver) AffordsSpare() bool { return r.holder().Held() < r.holder().Room()/3 }
+func (r *Receiver) AffordsBackup() bool { return r.holder().Held() < r.holder().Room()/3 }
 
-// KeepSpare arranges for wait to get a spare of the single message d if no receiver takes d. It does nothing if d is
+// KeepBackup arranges for wait to get a backup of the single message d if no receiver takes d. It does nothing if d is
 // incomplete. MayAwaitReceiver must be true. The function wait is called under the lock of the sender's connection, and takes
 // over a reference.
-func (d *Delivery) KeepSpare(wait func(*Delivery)) {
+func (d *Delivery) KeepBackup(wait func(*Delivery)) {
 	if !d.arrivedInFull() {
 		return
 	}
 	d.Compact()
 	s := d.derive(d.id, true)
-	s.booking, s.uncounted, s.largest = booking{}, true, d.largest
-	s.onCredit, s.reached = false, nil // it is routed anew, when d has used up its credit
+	s.booking, s.linkBytesReleased, s.largest = booking{}, true, d.largest
+	s.onCredit, s.visited = false, nil // it is routed anew, when d has used up its credit
 	d.Content.Share(&s.Content)
 	s.Unmeter()
-	d.spare = &spare{s, wait}
-	d.notes.fetch |= sparedFlag
+	d.backup = &backup{s, wait}
+	d.notes.fetch |= backupFlag
 }
 
-func (d *Delivery) dropSpare() {
-	d.spare.d.Release()
-	d.spare = nil
+func (d *Delivery) dropBackup() {
+	d.backup.d.Release()
+	d.backup = nil
 }
 
 // foundNoReceiver reports whether the outcome in p says that no receiver has taken d, and the sender has heard nothing yet.
@@ -105,11 +105,11 @@ func (d *Delivery) foundNoReceiver(p *transport.Disposition) bool {
 	return released && untold && p.Settled && !settle.Has(&p.State, settle.KeyRefused)
 }
 
-// useSpare puts the spare in the place of d, and passes it to its wait function. The change is posted, because the caller is
+// useBackup puts the backup in the place of d, and passes it to its wait function. The change is posted, because the caller is
 // iterating over the session's table.
-func (d *Delivery) useSpare() {
-	s, wait := d.spare.d, d.spare.wait
-	d.spare = nil
+func (d *Delivery) useBackup() {
+	s, wait := d.backup.d, d.backup.wait
+	d.backup = nil
 	d.retain(1)
 	d.from.Conn().PostFunc(d.from.Conn(), func() {
 		defer d.Release()
@@ -119,10 +119,10 @@ func (d *Delivery) useSpare() {
 		}
 		s.state.Store(uint32(deliveryUnsettled))
 		s.retain(1) // for the table
-		(*newcomer)(s).HandlePost(nil)
-		s.uncounted = false
-		if !s.whole {
-			s.counted.Store(s.Size())
+		(*tableInsertion)(s).HandlePost(nil)
+		s.linkBytesReleased = false
+		if !s.singleFrame {
+			s.linkBytes.Store(s.Size())
 		}
 		s.from.bytes.Add(s.Size())
 		wait(s)
@@ -130,9 +130,9 @@ func (d *Delivery) useSpare() {
 }
 
 // asOwnOutcome returns an outcome that receivers have given to d in the form in which it is passed on. If a router keeps a
-// spare of d, a release is marked as the receivers' own.
+// backup of d, a release is marked as the receivers' own.
 func (d *Delivery) asOwnOutcome(outcome messaging.DeliveryState) messaging.DeliveryState {
-	if !d.isSpared() {
+	if !d.hasBackup() {
 		return outcome
 	}
 	return settle.AsRefusal(outcome)

@@ -8,7 +8,7 @@ import (
 	"sluice/links"
 )
 
-// A dispatcher routes one batch of deliveries from an incoming link, when they may go to other addresses than the link's
+// A batchRouter routes one batch of deliveries from an incoming link, when they may go to other addresses than the link's
 // target. It normally collects the deliveries for each address, in their order of arrival, and then enqueues them together,
 // so that the address need not be locked for each. An anonymous link may instead have them enqueued at once, if the address
 // needs no further resolver (Anonymous.forwardTo).
@@ -22,9 +22,9 @@ import (
 //	topic_upstream.go          the subscriptions outside a tenant, for the jobs of its edge router
 //	fallback.go                the fallback address of an address without receivers
 //
-// A dispatcher has no lock of its own. One goroutine uses it from newDispatcher to close, under the lock of the link's
+// A batchRouter has no lock of its own. One goroutine uses it from newBatchRouter to close, under the lock of the link's
 // connection. The caller must hold no address lock.
-type dispatcher struct {
+type batchRouter struct {
 	r      *links.Receiver // the incoming link
 	origin origin          // the link's target; nil for messages that are republished (topic_republish.go)
 	// resumedBacklog is the backlog from which the messages are being taken, or nil if they have just arrived.
@@ -53,30 +53,30 @@ type origin interface {
 	fed(r *links.Receiver, full *Address)
 	// sendUp diverts the messages that an edge router must send to its interior router over the anonymous link, and not
 	// over a link of the address a (edge_uplink.go). It returns the deliveries that remain to be enqueued at a.
-	sendUp(p *dispatcher, a *Address, batch []*links.Delivery) (rest []*links.Delivery)
+	sendUp(p *batchRouter, a *Address, batch []*links.Delivery) (rest []*links.Delivery)
 }
 
-// An addressBatch holds the deliveries that a dispatcher has collected for one address.
+// An addressBatch holds the deliveries that a batchRouter has collected for one address.
 type addressBatch struct {
 	to        *Address
 	batch     []*links.Delivery
 	mergeable bool // further messages may be merged into the last delivery of batch
 }
 
-var dispatcherPool = sync.Pool{New: func() any {
-	return &dispatcher{byAddress: map[*Address]int{}, targets: map[*Address]boundTarget{}}
+var batchRouterPool = sync.Pool{New: func() any {
+	return &batchRouter{byAddress: map[*Address]int{}, targets: map[*Address]boundTarget{}}
 }}
 
-// newDispatcher returns a dispatcher for messages of the incoming link r, whose target is from. The caller must call close.
-func newDispatcher(r *links.Receiver, from origin) *dispatcher {
-	p := dispatcherPool.Get().(*dispatcher)
+// newBatchRouter returns a batchRouter for messages of the incoming link r, whose target is from. The caller must call close.
+func newBatchRouter(r *links.Receiver, from origin) *batchRouter {
+	p := batchRouterPool.Get().(*batchRouter)
 	p.r = r
 	p.origin = from
 	return p
 }
 
-// close enqueues the deliveries that are still collected, and returns the dispatcher to the pool.
-func (p *dispatcher) close() {
+// close enqueues the deliveries that are still collected, and returns the batchRouter to the pool.
+func (p *batchRouter) close() {
 	p.flush()
 	p.forgetTopic()
 	clear(p.targets)
@@ -86,7 +86,7 @@ func (p *dispatcher) close() {
 	p.resumedBacklog = nil
 	p.retriesFetched = false
 	p.sorts = false
-	dispatcherPool.Put(p)
+	batchRouterPool.Put(p)
 }
 
 // optionalResolvers holds the resolvers that an address can gain and lose while it is in use. Nearly all addresses have
@@ -145,17 +145,17 @@ func (r *optionalResolvers) store(set resolverSet) {
 	}
 }
 
-// resolves reports whether messages for the address must pass through a dispatcher, because it is a topic or has an optional
+// resolves reports whether messages for the address must pass through a batchRouter, because it is a topic or has an optional
 // resolver.
 func (a *Address) resolves() bool { return a.isTopic() || a.resolvers.current.Load() != nil }
 
 // unattached reports whether the messages reach a from a link that is not attached to it: an anonymous link, or a link to
 // another address, such as an exchange. At an edge router, a may then have no link to the interior router.
-func (p *dispatcher) unattached(a *Address) bool { return p.r.Anonymous() || p.origin != origin(a) }
+func (p *batchRouter) unattached(a *Address) bool { return p.r.Anonymous() || p.origin != origin(a) }
 
 // route applies the resolvers of a to messages for that address, and collects the resulting deliveries. If earlier messages
 // of the connection wait to be published at a, the messages join that backlog after the exchange bindings have been applied.
-func (p *dispatcher) route(a *Address, batch []*links.Delivery) {
+func (p *batchRouter) route(a *Address, batch []*links.Delivery) {
 	batch = p.holdFetched(a, batch)
 	if x := a.resolvers.load().spread; x != nil {
 		batch = p.spread(a, x, batch)
@@ -167,7 +167,7 @@ func (p *dispatcher) route(a *Address, batch []*links.Delivery) {
 
 // publishOrAdd is the part of route that follows the exchange bindings and the backlog check. It publishes the messages if a
 // is a configured or implicit topic, and otherwise collects them for a itself.
-func (p *dispatcher) publishOrAdd(a *Address, batch []*links.Delivery) {
+func (p *batchRouter) publishOrAdd(a *Address, batch []*links.Delivery) {
 	if a.isTopic() {
 		p.publish(a, batch)
 		return
@@ -186,7 +186,7 @@ func (p *dispatcher) publishOrAdd(a *Address, batch []*links.Delivery) {
 }
 
 // add collects a delivery, or a share of a forked delivery, whose final address is a.
-func (p *dispatcher) add(a *Address, d *links.Delivery) {
+func (p *batchRouter) add(a *Address, d *links.Delivery) {
 	c := p.batchFor(a)
 	c.batch = append(c.batch, d)
 	c.mergeable = false
@@ -194,7 +194,7 @@ func (p *dispatcher) add(a *Address, d *links.Delivery) {
 
 // merge collects messages of an anonymous link that are addressed to a. Unlike add, it merges similar consecutive messages
 // for a into one batched delivery.
-func (p *dispatcher) merge(a *Address, batch []*links.Delivery) {
+func (p *batchRouter) merge(a *Address, batch []*links.Delivery) {
 	c := p.batchFor(a)
 	for _, d := range batch {
 		if !c.mergeable || !c.batch[len(c.batch)-1].Merge(d) {
@@ -205,7 +205,7 @@ func (p *dispatcher) merge(a *Address, batch []*links.Delivery) {
 }
 
 // batchFor returns the addressBatch of a, and creates it if necessary. The pointer is valid until the next call.
-func (p *dispatcher) batchFor(a *Address) *addressBatch {
+func (p *batchRouter) batchFor(a *Address) *addressBatch {
 	if n := len(p.addressBatches); n > 0 && p.addressBatches[n-1].to == a {
 		return &p.addressBatches[n-1]
 	}
@@ -220,7 +220,7 @@ func (p *dispatcher) batchFor(a *Address) *addressBatch {
 }
 
 // flush enqueues all collected deliveries at their addresses.
-func (p *dispatcher) flush() {
+func (p *batchRouter) flush() {
 	p.flushPublishedBatch()
 	if len(p.addressBatches) == 0 {
 		return
@@ -235,13 +235,13 @@ func (p *dispatcher) flush() {
 }
 
 // deliver enqueues messages at a immediately. It flushes first, so that they do not overtake collected deliveries.
-func (p *dispatcher) deliver(a *Address, batch []*links.Delivery) {
+func (p *batchRouter) deliver(a *Address, batch []*links.Delivery) {
 	p.flush()
 	p.enqueue(a, batch)
 }
 
 // enqueue passes deliveries to their final address, except for any that the origin diverts to the interior router.
-func (p *dispatcher) enqueue(a *Address, batch []*links.Delivery) {
+func (p *batchRouter) enqueue(a *Address, batch []*links.Delivery) {
 	// The counter keeps TryUnlink from detaching the address's link to the interior router while these messages, which may
 	// have chosen that link, are not enqueued yet.
 	if a.hooks().Beyond != nil && p.unattached(a) {
@@ -262,7 +262,7 @@ func (p *dispatcher) enqueue(a *Address, batch []*links.Delivery) {
 
 // note takes the result of Address.enqueue, which is nil or an address that is over its high watermark, and reports such an
 // address to the origin.
-func (p *dispatcher) note(full *Address) {
+func (p *batchRouter) note(full *Address) {
 	if full != nil && p.origin != nil {
 		p.origin.fed(p.r, full)
 	}

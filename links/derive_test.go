@@ -52,6 +52,7 @@ func TestDerive_ChangesOnlyWhatMustDiffer(t *testing.T) {
 	for name, test := range map[string]struct {
 		derive  func(x *crossing, d *Delivery) *Delivery
 		differs []string
+		isNew   bool // it has none of the flags
 	}{
 		"a message that is taken out of a run": {
 			derive: func(x *crossing, d *Delivery) *Delivery { return d.NextMessage(x.from.conn) },
@@ -67,6 +68,7 @@ func TestDerive_ChangesOnlyWhatMustDiffer(t *testing.T) {
 		"the branch for another address": {
 			derive:  func(_ *crossing, d *Delivery) *Delivery { return d.Branch("other", '0') },
 			differs: []string{"Here", "Origin", "deadLetter", "job", "moves", "onCredit", "returnsLeft", "sentElsewhere", "to"},
+			isNew:   true,
 		},
 		"the backup of a broker's message": {
 			derive: func(x *crossing, d *Delivery) *Delivery {
@@ -83,8 +85,8 @@ func TestDerive_ChangesOnlyWhatMustDiffer(t *testing.T) {
 			if got := differences(d, e); !slices.Equal(got, test.differs) {
 				t.Errorf("got differences in %q, want %q", got, test.differs)
 			}
-			if got := e.flags.Load(); got != lastingFlags {
-				t.Errorf("got the flags %b, want %b", got, lastingFlags)
+			if got := e.flags.Load(); got != map[bool]uint32{false: lastingFlags}[test.isNew] {
+				t.Errorf("got the flags %b", got)
 			}
 		})
 	}

@@ -9,7 +9,7 @@ import (
 // This file allocates and recycles the Copy objects (outgoing deliveries) of a complete message that has been split into
 // shares, one for each destination (fanout.go). There are three kinds of copies:
 //
-//   - A loose copy belongs to a delivery that was already settled when the copy was made. It is not listed in
+//   - An unlisted copy belongs to a delivery that was already settled when the copy was made. It is not listed in
 //     Delivery.copies, and is recycled as soon as it ends.
 //   - A copy of an unsettled delivery is listed in Delivery.copies, so that it can be notified if the sender settles. In a
 //     narrow fan-out (fewer than wideFanOut shares) it stays listed until the delivery ends.
@@ -25,18 +25,18 @@ type copyStock struct{ free []*Copy }
 
 var stockPool = sync.Pool{New: func() any { return new(copyStock) }}
 
-// newShareCopy returns an empty copy for a share of a complete message. If unlisted is true, the caller must pass the copy
+// newShareCopy returns an empty copy for a share of a complete message. If needsListing is true, the caller must pass the copy
 // to listCopy after filling it in. The caller holds the lock of the address that binds the share, and the lock of by unless
 // that is nil.
-func (d *Delivery) newShareCopy(by *transport.Conn) (c *Copy, unlisted bool) {
+func (d *Delivery) newShareCopy(by *transport.Conn) (c *Copy, needsListing bool) {
 	// Every other reader of d.copies holds the lock of the sender's connection or the lock of d.address, the delivery's only
 	// address. A caller that holds both can therefore append to the list without d.mu.
 	alone := d.address != nil && by != nil && by == d.session.Conn()
-	wide, loose := d.n == 1 && d.wide(), d.Settled()
+	wide, unlisted := d.n == 1 && d.wide(), d.Settled()
 	if alone && (wide || len(d.copies) == 0) {
 		d.from.countCopies(d, by)
 	}
-	if d.address != nil && !wide && !loose { // the lock of d.address guards the stock
+	if d.address != nil && !wide && !unlisted { // the lock of d.address guards the stock
 		c = d.takeFromStock()
 		if alone {
 			d.copies = append(d.copies, c)
@@ -45,11 +45,11 @@ func (d *Delivery) newShareCopy(by *transport.Conn) (c *Copy, unlisted bool) {
 	}
 	c = copyPool.Get().(*Copy)
 	c.wide = wide
-	c.unlisted = loose
+	c.unlisted = unlisted
 	if wide {
 		d.from.holder().Charge(copyBytes)
 	}
-	return c, !loose
+	return c, !unlisted
 }
 
 // listCopy adds c to d.copies, and records its index for unlistCopy.

@@ -20,22 +20,23 @@ const (
 
 // kind describes the address as it is now.
 func (a lockedAddress) kind() rules.Address {
-	k := rules.Address{Settings: &a.Settings, Waypoint: a.Ingress != a.Egress}
+	k := rules.Address{Settings: &a.Settings}
 	k.HasJobs = a.workers != nil && (a.workers.lingers || a.workers.wasQueue)
-	k.Diverts = a.multicasts() || a.twin.Load() != nil || a.Spreads() || a.implicit().hasSubscribers()
-	if a.topic == nil {
-		return k
-	}
+	k.Diverts = a.multicasts() || a.twin.Load() != nil || (a.resolves() && (a.Spreads() || a.implicit().hasSubscribers()))
 	switch n := a.named(); {
+	case a.topic == nil:
 	case n == nil:
 		k.Subscription = rules.Unnamed
 	case n.life.IsDurable():
-		k.Subscription, k.Subscribed = rules.Durable, n.exists()
+		k.Subscription = rules.Durable
 	default:
-		k.Subscription, k.Subscribed = rules.Shared, n.exists()
+		k.Subscription = rules.Shared
 	}
 	return k
 }
+
+// isSubscribed reports whether the address is that of a named subscription which exists now.
+func (a lockedAddress) isSubscribed() bool { return a.named().exists() }
 
 // rulesFor returns the rules of the address for the sender of d.
 func (a lockedAddress) rulesFor(d *links.Delivery) rules.Rules {
@@ -66,9 +67,14 @@ func (a *Address) answersFor(d *links.Delivery) bool {
 // keep returns the events for which d is kept after it has been sent to dest.
 func (anycast) keep(a lockedAddress, dest *Destination, d *links.Delivery) settle.Keep {
 	r := a.rulesFor(d)
+	return a.keepBy(&r, dest, d)
+}
+
+// keepBy is keep for a caller that has the rules for d already, because it divides d among several destinations.
+func (a lockedAddress) keepBy(r *rules.Rules, dest *Destination, d *links.Delivery) settle.Keep {
 	m := rules.Attempt{
 		Presettled: d.Presettled(), Complete: d.Complete(), Crowded: dest.Load() >= maxKeptMessages,
-		Transacted: dest.KeepsForRollback(d), Prefetches: dest.Prefetches(d), MayReturn: a.keepsForReturn(dest, d),
+		Transacted: dest.KeepsForRollback(d), Prefetches: dest.Prefetches(d), MayReturn: dest.leadsToRouter() && a.keepsForReturn(dest, d),
 	}
 	if r.Holds() && !m.Presettled { // otherwise these facts do not matter, and they are costly
 		m.Protectable = (dest.partner != nil || dest.NoticesDeparture()) && !d.Disowned() && isDirect(d)
@@ -77,11 +83,9 @@ func (anycast) keep(a lockedAddress, dest *Destination, d *links.Delivery) settl
 	return r.Keep(m)
 }
 
-// keepsForReturn reports whether dest is a router that may give d back, and d can be kept for that within the limits above.
+// keepsForReturn reports whether d is kept in case dest, which leads to a router, gives it back. The limits above apply only to
+// messages that await a broker or go over an edge connection.
 func (a lockedAddress) keepsForReturn(dest *Destination, d *links.Delivery) bool {
-	if !dest.leadsToRouter() {
-		return false
-	}
 	hasRoom := a.retained.Load() < maxKeptBytes
 	switch {
 	case dest.partner != nil, d.AwaitsBroker() && d.Complete() && hasRoom:
@@ -101,6 +105,7 @@ func (s *Destination) leadsToRouter() bool { return s.isRemote() || s.side != ni
 func (a lockedAddress) waitsWithoutReceiver(d *links.Delivery) bool {
 	r, link := a.rulesFor(d), a.remote.sourceOf(d.Provenance)
 	wait := r.Wait(rules.Unroutable{
+		Subscribed:   a.isSubscribed(),
 		Unwanted:     d.Audience == noReceivers,
 		Undecided:    d.Audience == undecided && a.SharedFilter() != nil,
 		AwaitsUplink: r.From.Event && a.awaitsUplinkLink(),
@@ -121,7 +126,7 @@ func (a lockedAddress) waitsWithoutReceiver(d *links.Delivery) bool {
 
 // retryPeriod returns for how long d is retried if it keeps failing.
 func (a lockedAddress) retryPeriod(d *links.Delivery) time.Duration {
-	return a.rulesFor(d).RetryPeriod(d.Job().EndsWithRouter())
+	return a.rulesFor(d).RetryPeriod(rules.Failing{Unattended: d.Job().EndsWithRouter(), ForBroker: a.Ingress != a.Egress})
 }
 
 // endOf returns what becomes of d if it is never processed.

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/router/forward/rules"
+	queuerules "sluice/router/forward/rules"
 	"sluice/tests/harness/bubble"
 	"sluice/tests/harness/slow"
 )
@@ -506,7 +506,7 @@ func (l *lastingRun) failForGood(s *service) {
 	l.publish(p, 1, 50, topic, colour)
 	l.sleep(l.propagation())
 	l.interleave(nil, nil)
-	l.drain(rules.DefaultRetry + time.Minute)
+	l.drain(queuerules.DefaultRetry + time.Minute)
 	if s.deadLetters {
 		l.eventually(2*time.Minute, func() bool { return len(l.deadLetters) > 0 })
 		l.sleep(l.propagation())

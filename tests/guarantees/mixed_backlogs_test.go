@@ -7,7 +7,7 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/router/forward"
-	"sluice/router/forward/rules"
+	queuerules "sluice/router/forward/rules"
 	"sluice/tests/harness/bubble"
 )
 
@@ -119,7 +119,7 @@ func (m *mixed) acceptedJobsMeetShutdown() {
 	saved := func() bool { return !slices.ContainsFunc(p.ledger.messages, isUnfinished) }
 	switch {
 	case !reachable:
-	case m.eventually(rules.DefaultRetry+2*time.Minute, saved): // a neighbour that has taken a failing job over retries it
+	case m.eventually(queuerules.DefaultRetry+2*time.Minute, saved): // a neighbour that has taken a failing job over retries it
 		m.coverage["accepted jobs saved at a shutdown"] += n
 	default:
 		m.violation(p.rule, "%v: %s", p, p.ledger.status())

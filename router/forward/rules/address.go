@@ -55,15 +55,13 @@ const (
 // IsNamed reports whether the subscription has a name, and is therefore a work queue.
 func (s Subscription) IsNamed() bool { return s == Shared || s == Durable }
 
-// An Address describes an address at one moment.
+// An Address describes an address at one moment. It is made for each message, and stays in registers only up to four fields.
 type Address struct {
 	*Settings
 	Subscription Subscription
-	Subscribed   bool // the named subscription exists now
-	Waypoint     bool // its messages pass through a broker
 	// Diverts says that a message has other places to go: the address is multicast, or has a fallback, bindings or JMS subscribers.
 	Diverts bool
-	// HasJobs says that the address has been given dead letters, or still has jobs from when it was a work queue.
+	// HasJobs says that the address may have jobs: it has been given dead letters, lingers without links, or has been a work queue.
 	HasJobs bool
 }
 

@@ -14,5 +14,5 @@
 // A job is a message that waits for a receiver (a worker) and is retried, and a work queue is an address that treats its messages
 // so. A named subscription to a topic is a work queue at a hidden address. Package lasting decides for how long it exists, and
 // when it accepts jobs in place of its absent workers. A multicast address has no rules of this kind: each receiver has a queue of
-// its own, and its copies end when it leaves.
+// its own, and forward/topic_repeat.go decides what is kept for it.
 package rules

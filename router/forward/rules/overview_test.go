@@ -23,9 +23,9 @@ It leaves out the short waits for a receiver that is expected back, and the keep
 func overviewRow(r Rules) string {
 	isClient := r.From == client
 	keep := r.Keep(Attempt{Complete: true, Protectable: isClient, SpareMemory: true})
-	wait := r.Wait(Unroutable{Held: isClient && r.Holds(), FromEdge: r.From.Peer == Router})
+	wait := r.Wait(Unroutable{Subscribed: true, Held: isClient && r.Holds(), FromEdge: r.From.Peer == Router})
 	var retry string
-	switch period := r.RetryPeriod(r.From.Accepted); {
+	switch period := r.RetryPeriod(Failing{Unattended: r.From.Accepted, ForBroker: r.Address == waypoint}); {
 	case !keep.Covers(settle.AfterRefusal):
 		retry = "-"
 	case period == 0:

@@ -33,8 +33,8 @@ const (
 	LongWait      = time.Minute
 )
 
-// PlaceholderTime returns how long a backlog waits behind a placeholder, from when the receiver has left. The caller passes Gone
-// if the address cannot have a placeholder now.
+// PlaceholderTime returns how long a backlog waits behind a placeholder, from when the receiver has left. For NoBacklog, it returns how
+// long the placeholder stays without messages. The caller passes Gone if the address cannot have a placeholder now.
 func (s *Settings) PlaceholderTime(why Absence, backlog Backlog) time.Duration {
 	switch {
 	case s.WorkQueue && backlog == ClientBacklog:

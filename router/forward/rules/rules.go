@@ -41,16 +41,16 @@ func (r Rules) IsJob() bool {
 type Attempt struct {
 	Presettled bool
 	Complete   bool // all of the message has arrived
-	Crowded    bool // the receiver has so many unsettled messages that only those whose senders are waiting may be kept
+	Crowded    bool // the receiver has so many unsettled messages that optional keeping stops
 	Transacted bool // the receiver may roll the message back
 	Prefetches bool // the receiver expects a queue, and may leave without having processed the message
-	// Protectable says that a client waits for the outcome, and that this router would learn of the receiver's departure.
+	// Protectable says that a client has sent it directly and still relies on it, and that this router would learn of the receiver's departure.
 	Protectable bool
 	SpareMemory bool // keeping the message would not slow its sender down
-	MayReturn   bool // the receiver is a router that may give the message back
+	MayReturn   bool // the receiver is a router that may give the message back, and the address can afford to keep it
 }
 
-// Keep returns the events for which a message is kept after it has been sent. Unsettled messages need no limit on their number,
+// Keep returns the events for which a message is kept after it has been sent. Unsettled jobs need no limit on their number,
 // because the credit of their senders is one.
 func (r Rules) Keep(m Attempt) settle.Keep {
 	// A streamed event has a place in the order of all streams, to which it could not return.
@@ -78,14 +78,15 @@ func (r Rules) Keep(m Attempt) settle.Keep {
 
 // Unroutable describes a message for which its address has no destination.
 type Unroutable struct {
-	Unwanted  bool // no filter selects it
-	Undecided bool // the filter of its subscription is too costly for this router to evaluate
+	Subscribed bool // its named subscription still exists
+	Unwanted   bool // no filter selects it
+	Undecided  bool // the filter of its subscription is too costly for this router to evaluate
 	// AwaitsUplink says that the subscription has workers behind this edge router's uplink, whose link is not attached yet.
 	AwaitsUplink bool
 	Held         bool // the address Holds, and the message qualifies for that
 	Settled      bool // its sender does not wait for an outcome
 	Stored       bool // it has come from a broker by way of another router
-	FromEdge     bool // it has come from an edge router that has no other route for it
+	FromEdge     bool // it has come from an edge router, on a link whose credit follows that of the receivers
 	Stopping     bool // this router is shutting down
 }
 
@@ -116,7 +117,7 @@ func (r Rules) Wait(m Unroutable) Wait {
 	case r.Subscription.IsNamed() && m.Undecided: // only another router could evaluate the filter
 		return waitIf(from.Event && m.AwaitsUplink)
 	case from.Event:
-		return waitIf(r.Subscribed)
+		return waitIf(m.Subscribed)
 	case from.DeadLetter, from.Accepted:
 		return waitIf(r.KeepsJobs())
 	case m.Held:
@@ -161,17 +162,22 @@ const (
 	Forever = time.Duration(math.MaxInt64)
 )
 
+// Failing describes a message whose attempts fail.
+type Failing struct {
+	Unattended bool // no sender would send it again
+	ForBroker  bool // its address is a waypoint, whose messages pass through a broker
+}
+
 // RetryPeriod returns for how long a message is retried if it keeps failing. For 0, it gets only the minimum number of attempts.
-// The argument says that no sender would send the job again.
-func (r Rules) RetryPeriod(unattended bool) time.Duration {
+func (r Rules) RetryPeriod(m Failing) time.Duration {
 	switch {
 	case r.Subscription == Shared: // its failing job holds up a publisher, and with it all other subscribers
 		return 0
-	case r.Waypoint: // its only jobs are dead letters
+	case m.ForBroker: // the only jobs of a waypoint are dead letters
 		return Forever
 	case r.RetrySeconds != 0:
 		return time.Duration(r.RetrySeconds) * time.Second
-	case r.DeadLetter == "" && (r.From.DeadLetter || unattended): // giving it up would lose it
+	case r.DeadLetter == "" && (r.From.DeadLetter || m.Unattended): // giving it up would lose it
 		return Forever
 	}
 	return DefaultRetry
@@ -191,7 +197,7 @@ type End uint8
 const (
 	EndWithOutcome  End = iota // its last outcome goes to its sender, or to the previous router
 	EndAsDeadLetter            // it becomes a job for the dead-letter address
-	EndGivenUp                 // it cannot go to the dead-letter address, so the address reports it as given up
+	EndGivenUp                 // the address takes the job back for its dead-letter address, but cannot move it there
 )
 
 // End returns what becomes of a message that is not processed. Only the job's first router makes a dead letter, so that happens once.

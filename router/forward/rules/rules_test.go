@@ -16,14 +16,14 @@ var (
 	ordinary     = Address{Settings: &Settings{Outlasts: true}}
 	withFallback = Address{Settings: ordinary.Settings, Diverts: true}
 	redelivering = Address{Settings: &Settings{Outlasts: true, Redeliver: true}}
-	waypoint     = Address{Settings: &Settings{}, Waypoint: true, HasJobs: true}
+	waypoint     = Address{Settings: &Settings{}, HasJobs: true}
 	workQueue    = queueWith(Settings{})
 	accepting    = queueWith(Settings{AcceptQueued: true})
 	singleActive = queueWith(Settings{SingleActive: true})
 	grouped      = queueWith(Settings{Groups: true})
 	deadLettered = queueWith(Settings{DeadLetter: "dead"})
-	shared       = Address{Settings: workQueue.Settings, Subscription: Shared, Subscribed: true}
-	durable      = Address{Settings: workQueue.Settings, Subscription: Durable, Subscribed: true}
+	shared       = Address{Settings: workQueue.Settings, Subscription: Shared}
+	durable      = Address{Settings: workQueue.Settings, Subscription: Durable}
 )
 
 func queueWith(s Settings) Address {
@@ -209,8 +209,8 @@ func TestKeep(t *testing.T) {
 func TestKeepForEveryInput(t *testing.T) {
 	attempts := all[Attempt]()
 	everyRules(settingsOfQueueing(), func(r Rules) {
-		if r.Subscribed || r.Waypoint || r.HasJobs {
-			return // Keep does not read these
+		if r.HasJobs {
+			return // Keep does not read it
 		}
 		for _, m := range attempts {
 			switch keep := r.Keep(m); {
@@ -230,8 +230,6 @@ func TestKeepForEveryInput(t *testing.T) {
 }
 
 func TestWait(t *testing.T) {
-	ended := durable
-	ended.Subscribed = false
 	for name, c := range map[string]struct {
 		Rules
 		m    Unroutable
@@ -255,12 +253,12 @@ func TestWait(t *testing.T) {
 		"an accepted job from a router":     {Rules{workQueue, Sender{Peer: Router, Accepted: true}}, Unroutable{}, WaitForReceiver},
 		"a dead letter for a broker":        {Rules{waypoint, deadLetter}, Unroutable{}, WaitForReceiver},
 		"after its address has ended":       {Rules{releasing, deadLetter}, Unroutable{}, WaitNot},
-		"an event":                          {Rules{durable, Sender{Peer: Router, Event: true}}, Unroutable{}, WaitForReceiver},
-		"after its subscription has ended":  {Rules{ended, publisher}, Unroutable{}, WaitNot},
-		"an event that is not wanted":       {Rules{shared, publisher}, Unroutable{Unwanted: true}, WaitNot},
-		"an event with a costly filter":     {Rules{durable, publisher}, Unroutable{Undecided: true}, WaitNot},
-		"if the uplink can evaluate it":     {Rules{durable, publisher}, Unroutable{Undecided: true, AwaitsUplink: true}, WaitForReceiver},
-		"but only at its first router":      {Rules{durable, router}, Unroutable{Undecided: true, AwaitsUplink: true}, WaitNot},
+		"an event":                          {Rules{durable, Sender{Peer: Router, Event: true}}, Unroutable{Subscribed: true}, WaitForReceiver},
+		"after its subscription has ended":  {Rules{durable, publisher}, Unroutable{}, WaitNot},
+		"an event that is not wanted":       {Rules{shared, publisher}, Unroutable{Subscribed: true, Unwanted: true}, WaitNot},
+		"an event with a costly filter":     {Rules{durable, publisher}, Unroutable{Subscribed: true, Undecided: true}, WaitNot},
+		"if the uplink can evaluate it":     {Rules{durable, publisher}, Unroutable{Subscribed: true, Undecided: true, AwaitsUplink: true}, WaitForReceiver},
+		"but only at its first router":      {Rules{durable, router}, Unroutable{Subscribed: true, Undecided: true, AwaitsUplink: true}, WaitNot},
 	} {
 		if got := c.Wait(c.m); got != c.want {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
@@ -271,7 +269,7 @@ func TestWait(t *testing.T) {
 func TestWaitForEveryInput(t *testing.T) {
 	messages := all[Unroutable]()
 	everyRules(settingsOfQueueing(), func(r Rules) {
-		if r.Diverts || r.Waypoint || r.Outlasts || r.Redeliver {
+		if r.Diverts || r.Outlasts || r.Redeliver {
 			return // Wait does not read these
 		}
 		isOwn := r.From.Peer == Client || r.From.Accepted || r.From.DeadLetter
@@ -303,28 +301,28 @@ func TestAcceptance(t *testing.T) {
 
 func TestRetryPeriod(t *testing.T) {
 	limited := queueWith(Settings{RetrySeconds: 7})
-	limitedShared, limitedWaypoint := limited, limited
-	limitedShared.Subscription, limitedWaypoint.Waypoint = Shared, true
+	limitedShared := Address{Settings: limited.Settings, Subscription: Shared}
+	attended, unattended := Failing{}, Failing{Unattended: true}
 	for name, c := range map[string]struct {
 		Rules
-		unattended bool
-		want       time.Duration
+		m    Failing
+		want time.Duration
 	}{
-		"a job whose sender waits":         {Rules{workQueue, client}, false, 5 * time.Minute},
-		"a job that nobody would resend":   {Rules{workQueue, accepted}, true, Forever},
-		"unless it becomes a dead letter":  {Rules{deadLettered, accepted}, true, 5 * time.Minute},
-		"or the queue sets a limit":        {Rules{limited, accepted}, true, 7 * time.Second},
-		"a dead letter":                    {Rules{workQueue, deadLetter}, false, Forever},
-		"a dead letter for a broker":       {Rules{limitedWaypoint, deadLetter}, false, Forever},
-		"an event of a durable subscriber": {Rules{durable, publisher}, false, 5 * time.Minute},
-		"an event that is merely shared":   {Rules{limitedShared, publisher}, true, 0},
+		"a job whose sender waits":         {Rules{workQueue, client}, attended, 5 * time.Minute},
+		"a job that nobody would resend":   {Rules{workQueue, accepted}, unattended, Forever},
+		"unless it becomes a dead letter":  {Rules{deadLettered, accepted}, unattended, 5 * time.Minute},
+		"or the queue sets a limit":        {Rules{limited, accepted}, unattended, 7 * time.Second},
+		"a dead letter":                    {Rules{workQueue, deadLetter}, attended, Forever},
+		"a dead letter for a broker":       {Rules{limited, deadLetter}, Failing{ForBroker: true}, Forever},
+		"an event of a durable subscriber": {Rules{durable, publisher}, attended, 5 * time.Minute},
+		"an event that is merely shared":   {Rules{limitedShared, publisher}, unattended, 0},
 	} {
-		if got := c.RetryPeriod(c.unattended); got != c.want {
+		if got := c.RetryPeriod(c.m); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 	everyRules(all[Settings](), func(r Rules) {
-		if r.RetrySeconds == 0 && r.DeadLetter == "" && r.Subscription != Shared && r.RetryPeriod(true) != Forever {
+		if r.RetrySeconds == 0 && r.DeadLetter == "" && r.Subscription != Shared && r.RetryPeriod(unattended) != Forever {
 			t.Fatalf("%+v, %+v: a job would be lost without a setting that allows it", r.Settings, r)
 		}
 	})

@@ -286,9 +286,7 @@ func (m ControlMessage) Done(state messaging.DeliveryState) {
 	r.posted = true
 	r.mu.Unlock()
 	if first {
-		c := r.ep.Conn()
-		c.Post(transport.Post{To: r})
-		c.Wake(nil)
+		postAndWake(r.ep.Conn(), transport.Post{To: r}, nil)
 	}
 }
 

@@ -147,8 +147,7 @@ func (s *ControlSender) enqueue(list []*controlCopy, urgent bool) (accepted int,
 	}
 	s.mu.Unlock()
 	if first {
-		conn.Post(transport.Post{To: s})
-		conn.Wake(nil)
+		postAndWake(conn, transport.Post{To: s}, nil)
 	}
 	return accepted, err
 }

@@ -170,14 +170,9 @@ func (d *Delivery) recall() {
 
 // recallFetched recalls the unsettled messages of an auto-link.
 func (r *Receiver) recallFetched() {
-	if !r.peer.isQueue() {
-		return
+	if r.peer.isQueue() {
+		r.eachUnsettled((*Delivery).recall)
 	}
-	r.Session().Unsettled(func(_ int, u transport.Unsettled) {
-		if d, ok := u.(*Delivery); ok && d.from == r {
-			d.recall()
-		}
-	})
 }
 
 // MayGiveBack reports whether n messages that have waited for a receiver may be released for the other consumers of the

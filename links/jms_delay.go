@@ -39,10 +39,10 @@ func (d *Delivery) Scheduled() bool {
 }
 
 func (d *Delivery) hasSchedule() bool {
-	section := d.notes.section
 	if d.n == 1 || !d.annotationsVary {
-		return ScheduledIn(section.of(d.beginning(section.to)))
+		return ScheduledIn(d.annotationSection())
 	}
+	section := d.notes.section
 	for _, m := range d.remainingMessages() {
 		annotations, _ := annotationsAt(m.Bytes(), section.from)
 		if ScheduledIn(m.Bytes()[section.from:annotations.entries.to]) {

@@ -155,16 +155,9 @@ func (r *Receiver) publishes(first *waitingFrame, isTopic TopicTest) (topic, dur
 	annotations := env.MessageAnnotations.Of(b)
 	to, _, _ := messaging.PropertiesTo(env.Properties.Of(b))
 	if r.peer.Believe != BelieveNone && bytes.Contains(annotations, []byte(keyTo)) {
-		to = overridingAddress(annotations)
+		entry := routerEntry(annotations, keyTo)
+		to, _ = entry.String() // nil if it cannot be read
 		incomplete = to == nil
 	}
 	return incomplete || (len(to) > 0 && isTopic(string(to), r.phase, true, JMSDestinationIn(annotations) == CapTopic)), durable
-}
-
-// overridingAddress returns the value of keyTo in a message-annotations section, or nil if it cannot be read.
-func overridingAddress(section []byte) []byte {
-	const descriptorBytes, keyPrefixBytes = 3, 2
-	entry, _ := encoding.Lookup(section[descriptorBytes:], keyTo[keyPrefixBytes:])
-	to, _ := entry.String()
-	return to
 }

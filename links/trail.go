@@ -153,8 +153,7 @@ func (r *Receiver) follow(d *Delivery) {
 	if r.chosen = false; d.format != 0 {
 		return
 	}
-	b := d.beginning(int(min(d.Size(), int64(r.peer.envelope()))))
-	p := traceparent(b)
+	p := traceparent(d.head())
 	trail := new(Trail)
 	switch {
 	case p != nil && p[2] == '-' && p[35] == '-' && p[52] == '-':
@@ -220,13 +219,8 @@ func (t *Trail) appendParent(out []byte, key string) []byte {
 func (t *Trail) replaceParent(user []byte, items int, p *Peer) ([]byte, int) {
 	var out []byte
 	reserved := false
-	for len(user) > 0 {
-		value := encoding.ValueEnd(user, 0, len(user))
-		next := encoding.ValueEnd(user, value, len(user))
-		if next < 0 {
-			break
-		}
-		key := user[:value]
+	for key, value := range mapEntries(user) {
+		next := len(key) + len(value)
 		switch key[0] {
 		case 0xa1, 0xa3: // string and symbol
 			key = key[2:]

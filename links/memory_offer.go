@@ -115,7 +115,7 @@ func (l memoryLimits) stricter(other memoryLimits) memoryLimits {
 // onwardLimits returns the strictest limits of the routers to which the peer's messages are relayed. It ends the feeds to
 // routers that set no limits, and the feeds that have been idle for feedIdle unless their router limits addresses.
 func (o *offer) onwardLimits(now int64) (l memoryLimits) {
-	for _, f := range o.feedList() {
+	for _, f := range loadList(&o.onward) {
 		next := f.to.upstreamLimits()
 		if next.queue == 0 || (next.address == 0 && now-f.last.Load() > feedIdle) {
 			o.endFeed(f)
@@ -146,20 +146,13 @@ func (a *allowance) upstreamLimits() memoryLimits {
 	return l
 }
 
-func (o *offer) feedList() []*feed {
-	if list := o.onward.Load(); list != nil {
-		return *list
-	}
-	return nil
-}
-
 // recordFeed records that a message from the peer, which arrived at the time at, is relayed to the router that has set a.
 // It may be called under any lock, and on a nil offer.
 func (o *offer) recordFeed(a *allowance, at int64) {
 	if o == nil || o.link.Load() == nil {
 		return
 	}
-	for _, f := range o.feedList() {
+	for _, f := range loadList(&o.onward) {
 		if f.to == a {
 			f.last.Store(at)
 			return
@@ -184,7 +177,7 @@ func (o *offer) endFeed(f *feed) {
 // leave is called when the incoming link r has ended. If r is the offer's link, all feeds end. The offer may be nil.
 func (o *offer) leave(r *Receiver) {
 	if o != nil && o.link.CompareAndSwap(r, nil) {
-		for _, f := range o.feedList() {
+		for _, f := range loadList(&o.onward) {
 			o.endFeed(f)
 		}
 	}
@@ -201,11 +194,17 @@ func (o *offer) notify(by *transport.Conn) {
 type feeders struct{ list atomic.Pointer[[]*offer] }
 
 func (f *feeders) notify(by *transport.Conn) {
-	if list := f.list.Load(); list != nil {
-		for _, o := range *list {
-			o.notify(by)
-		}
+	for _, o := range loadList(&f.list) {
+		o.notify(by)
 	}
+}
+
+// loadList returns the list in p, which is copied on write and must not be modified. It is nil if none has been stored.
+func loadList[T any](p *atomic.Pointer[[]T]) []T {
+	if list := p.Load(); list != nil {
+		return *list
+	}
+	return nil
 }
 
 // update atomically replaces the list in p with the result of applying change to a copy of it, so that readers need no

@@ -129,10 +129,8 @@ func (w *Way) sharedLink(p uint8) *Sender {
 
 // changed tells those who wait for a link to the router.
 func (w *Way) changed(by *transport.Conn) {
-	if p := w.hops.Load(); p != nil {
-		for _, h := range *p {
-			h.changed(by)
-		}
+	for _, h := range loadList(&w.hops) {
+		h.changed(by)
 	}
 }
 
@@ -140,10 +138,7 @@ func (w *Way) changed(by *transport.Conn) {
 func (w *Way) leads(h *Hop, does bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	var hops []*Hop
-	if p := w.hops.Load(); p != nil {
-		hops = slices.DeleteFunc(slices.Clone(*p), func(o *Hop) bool { return o == h })
-	}
+	hops := without(slices.Clone(loadList(&w.hops)), h)
 	if does {
 		hops = append(hops, h)
 	}
@@ -207,9 +202,7 @@ func (w *Way) forget(s *Sender) {
 	if s == w.spare {
 		w.spare = nil
 	}
-	if i := slices.Index(w.idle, s); i >= 0 {
-		w.idle = slices.Delete(w.idle, i, i+1)
-	}
+	w.idle = without(w.idle, s)
 	w.attachPending(w.Conn)
 	w.mu.Unlock()
 }

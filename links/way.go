@@ -105,6 +105,10 @@ func newRouterSender(w *Way, stream bool) *Sender {
 	s.credit.Begin(amqp.FirstSerial)
 	s.account = new(account)
 	s.account.open(&w.budgets, nil)
+	if stream {
+		s.use = new(streamUse)
+		s.fresh = true
+	}
 	return s
 }
 

@@ -40,7 +40,7 @@ func fallbacksOf(conn *transport.Conn) uint64 {
 // the router's own services. It is called under the lock of the link's connection.
 func (s *Sender) noteAbort(size int64) {
 	l := LedgerOf(s.conn)
-	if l == nil || s.peer.Router || s.peer.Private {
+	if l == nil || s.isInternal() {
 		return
 	}
 	l.aborts.Add(1)

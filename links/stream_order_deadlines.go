@@ -85,7 +85,7 @@ func (u Upload) Stranded(at Address) bool {
 	return slices.ContainsFunc(o.parts, func(p *streamPart) bool {
 		p.d.mu.Lock()
 		defer p.d.mu.Unlock()
-		placed := (p.ticket != nil && p.ticket.passed) || (len(p.d.copies) == 1 && p.d.copies[0].relayed)
+		placed := (p.ticket != nil && p.ticket.passed) || p.d.relayLocked() != nil
 		return p.d.address == at && placed && p.status.needsWorker()
 	})
 }
@@ -111,8 +111,8 @@ func (o *orderedStream) recall(at Address) {
 		}
 		var next *Sender
 		p.d.mu.Lock()
-		if len(p.d.copies) == 1 && p.d.copies[0].relayed && !p.d.copies[0].ofShare {
-			next = p.d.copies[0].to
+		if c := p.d.relayLocked(); c != nil && !c.ofShare {
+			next = c.to
 		}
 		k := p.ticket
 		p.d.mu.Unlock()

@@ -98,11 +98,8 @@ func (u Upload) ReviewDisplaced(at Address, now, timeout int64) (overdue *Delive
 // CutRelay ends a part of an ordered stream with the given outcome if it has been relayed to a next router, and reports whether
 // that is so. The caller holds the lock of the sender's connection.
 func (d *Delivery) CutRelay(outcome messaging.DeliveryState) bool {
-	var relay *Copy
 	d.mu.Lock()
-	if len(d.copies) == 1 && d.copies[0].relayed {
-		relay = d.copies[0]
-	}
+	relay := d.relayLocked()
 	d.mu.Unlock()
 	if relay != nil {
 		d.part.cut(relay, outcome)

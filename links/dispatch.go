@@ -1,6 +1,8 @@
 package links
 
 import (
+	"slices"
+
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 )
@@ -70,10 +72,5 @@ func (r *Receiver) siblings(f func(*Receiver)) {
 func (d *Delivery) begun() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, c := range d.copies {
-		if c.encoded > 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(d.copies, func(c *Copy) bool { return c.encoded > 0 })
 }

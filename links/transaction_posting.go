@@ -170,7 +170,7 @@ func (p *Peer) keepHead(r *Receiver, t *frames.Transfer, b []byte) *head {
 	}
 	h := &head{
 		transfer: frames.Transfer{DeliveryID: t.DeliveryID, MessageFormat: t.MessageFormat, State: t.State.Clone(), Settled: t.Settled},
-		bytes:    append([]byte(nil), b...),
+		bytes:    slices.Clone(b),
 		done:     p.Transactions.Begun(t.State),
 	}
 	(*p.heads)[r] = h

@@ -1,6 +1,7 @@
 package links
 
 import (
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -174,10 +175,7 @@ func (w *Way) trim(keep int, by *transport.Conn) {
 func (w *Way) Close() {
 	w.mu.Lock()
 	w.closed = true
-	left := w.pending
-	for s := range w.streamLinks {
-		left = append(left, s)
-	}
+	left := slices.AppendSeq(w.pending, maps.Keys(w.streamLinks))
 	clear(w.streamLinks)
 	for _, s := range w.pipelines {
 		w.closePipeline(s, w.Conn)

@@ -64,7 +64,7 @@ func (c *Copy) unpark() {
 // number of nil entries, which are skipped. BindAll takes over the caller's reference to d. The caller holds the lock of the
 // sender's connection.
 func (d *Delivery) BindAll(copies []*Copy, n int, by *transport.Conn) {
-	d.Fork(n, false)
+	d.Fork(n)
 	d.from.countCopies(d, by)
 	d.mu.Lock()
 	st := &d.stream

@@ -46,5 +46,5 @@ func fork(d *links.Delivery, n int, mode forkMode) {
 	if mode == mayWait && d.Shares() == 0 {
 		d.Compact()
 	}
-	d.Fork(n, false)
+	d.Fork(n)
 }

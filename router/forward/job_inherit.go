@@ -28,21 +28,17 @@ func (a lockedAddress) adoptQueued() bool {
 		return false
 	}
 	var jobs []entry
+	isInherited := func(d *links.Delivery) bool { return d.Job().AwaitsAdoption() }
 	for q := range a.waits.queues { // a job in the line of a message group is adopted when it gets the lease
-		if q.count == 0 || !q.head().Job().AwaitsAdoption() {
+		if q.count == 0 || !isInherited(q.head()) {
 			continue
 		}
-		q.entries.Remove(func(e *entry) bool {
-			if !e.d.Job().AwaitsAdoption() {
-				return false
-			}
-			a.waits.left(q, e, a.remote)
+		a.waits.takeIf(q, a.remote, isInherited, func(e entry) {
 			eachMessage(e.d, nil, func(one *links.Delivery) {
 				a.adopt(one)
 				a.enterJob(one)
 				jobs = append(jobs, newEntry(one))
 			})
-			return true
 		})
 	}
 	sort.SliceStable(jobs, func(i, j int) bool { return jobs[i].d.Before(jobs[j].d) })

@@ -146,13 +146,9 @@ func (a lockedAddress) sortIntoLine(c *claims, fromQueues bool, by *transport.Co
 		if !inLine && (!fromQueues || q.round == retry.Final) {
 			continue
 		}
-		q.entries.Remove(func(e *entry) bool {
-			if stays := a.awaitsClaim(e.d) == inLine; stays && (!inLine || c.stopRank == 0) {
-				return false
-			}
-			a.waits.left(q, e, a.remote)
-			eachMessage(a.asJob(*e, by).d, by, func(d *links.Delivery) { jobs = append(jobs, d) })
-			return true
+		moves := func(d *links.Delivery) bool { return a.awaitsClaim(d) != inLine || (inLine && c.stopRank != 0) }
+		a.waits.takeIf(q, a.remote, moves, func(e entry) {
+			eachMessage(a.asJob(e, by).d, by, func(d *links.Delivery) { jobs = append(jobs, d) })
 		})
 	}
 	sort.SliceStable(jobs, func(i, j int) bool { return jobs[i].Before(jobs[j]) })

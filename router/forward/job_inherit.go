@@ -1,10 +1,6 @@
 package forward
 
-import (
-	"sort"
-
-	"sluice/links"
-)
+import "sluice/links"
 
 // A job that a work queue has inherited from a stopping router (links/job_inherit.go) still has the provenance with which it
 // arrived, and that restricts its destinations. The queue lifts the restrictions when the job comes back from a worker, or in
@@ -41,7 +37,7 @@ func (a lockedAddress) adoptQueued() bool {
 			})
 		})
 	}
-	sort.SliceStable(jobs, func(i, j int) bool { return jobs[i].d.Before(jobs[j].d) })
+	sortEntries(jobs)
 	a.requeue(jobs, a.queueOf, nil)
 	return len(jobs) > 0
 }

@@ -2,7 +2,6 @@ package forward
 
 import (
 	"slices"
-	"sort"
 
 	"sluice/amqp/transport"
 	"sluice/links"
@@ -140,23 +139,21 @@ func (a lockedAddress) claimsToAwait(now int64) []precedence.Claim {
 // sortIntoLine lets the jobs go that need not wait any longer, in the order of their ranks. If fromQueues is set, it also takes the jobs
 // that have to wait out of the other queues. The line itself is sorted only while the router stops.
 func (a lockedAddress) sortIntoLine(c *claims, fromQueues bool, by *transport.Conn) {
-	var jobs []*links.Delivery
+	var jobs []entry
 	for q := range a.queues {
 		inLine := c.isLine(q)
 		if !inLine && (!fromQueues || q.round == retry.Final) {
 			continue
 		}
 		moves := func(d *links.Delivery) bool { return a.awaitsClaim(d) != inLine || (inLine && c.stopRank != 0) }
-		a.waits.takeIf(q, a.remote, moves, func(e entry) {
-			eachMessage(a.asJob(e, by).d, by, func(d *links.Delivery) { jobs = append(jobs, d) })
-		})
+		a.waits.takeIf(q, a.remote, moves, func(e entry) { jobs = a.appendJobs(jobs, e, by) })
 	}
-	sort.SliceStable(jobs, func(i, j int) bool { return jobs[i].Before(jobs[j]) })
-	for _, d := range jobs {
-		if a.awaitsClaim(d) {
-			a.queueBehindClaim(d, by)
-		} else if !a.Groups || !a.lineUp(d, by) {
-			a.wait(a.queueOf(d), newEntry(d), by)
+	sortEntries(jobs)
+	for _, e := range jobs {
+		if a.awaitsClaim(e.d) {
+			a.queueBehindClaim(e.d, by)
+		} else if !a.Groups || !a.lineUp(e.d, by) {
+			a.wait(a.queueOf(e.d), e, by)
 		}
 	}
 }

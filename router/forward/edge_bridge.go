@@ -78,11 +78,9 @@ func (a lockedAddress) leaveToBridge(old *Destination) {
 	if old.queue.len() == 0 {
 		return
 	}
-	for entries := range old.queue.entries.Levels() {
-		for i := range entries {
-			if e := &entries[i]; e.isStream() {
-				e.copy = e.copy.Suspend(nil)
-			}
+	for e := range old.queue.all {
+		if e.isStream() {
+			e.copy = e.copy.Suspend(nil)
 		}
 	}
 	passQueue(old, next)

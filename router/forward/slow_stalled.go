@@ -71,15 +71,9 @@ func (t *Topics) StalledByFilters(before int64, f func(c *transport.Conn, bytes 
 // backlog returns the memory of the messages in q, in bytes, and reports whether any of them arrived before the given time.
 // q may be nil.
 func (q *queue) backlog(before int64) (bytes int64, old bool) {
-	if q.len() == 0 {
-		return 0, false
-	}
-	for entries := range q.entries.Levels() {
-		for i := range entries {
-			d := entries[i].d
-			bytes += d.Content.Held() + int64(entries[i].left)*leftover.DeliveryBytes
-			old = old || d.Arrived < before
-		}
+	for e := range q.all {
+		bytes += e.d.Content.Held() + int64(e.left)*leftover.DeliveryBytes
+		old = old || e.d.Arrived < before
 	}
 	return bytes, old
 }

@@ -122,7 +122,7 @@ func (a *Address) addWaitlist(w *waitlist) bool {
 	set := la.resolvers.load().waitlists
 	if set == nil {
 		set = &waitlists{byConn: make(map[*transport.Conn]*waitlist)}
-		la.resolvers.setWaitlists(set)
+		la.resolvers.edit(func(r *resolverSet) { r.waitlists = set })
 	}
 	set.byConn[w.conn] = w
 	la.senders.addWaiter(w)
@@ -288,7 +288,7 @@ func (a *Address) recordWaitlist(w *waitlist, mayEnd bool) {
 		delete(set.byConn, w.conn)
 		delete(la.senders.waiters, w)
 		if len(set.byConn) == 0 {
-			la.resolvers.setWaitlists(nil)
+			la.resolvers.edit(func(r *resolverSet) { r.waitlists = nil })
 		}
 		return
 	}

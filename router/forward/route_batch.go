@@ -113,31 +113,10 @@ func (r *optionalResolvers) load() resolverSet {
 	return resolverSet{}
 }
 
-func (r *optionalResolvers) setSpread(x *Spread) {
+// edit replaces the set with a copy that f has changed.
+func (r *optionalResolvers) edit(f func(*resolverSet)) {
 	set := r.load()
-	set.spread = x
-	r.store(set)
-}
-
-func (r *optionalResolvers) setImplicit(x *implicitTopic) {
-	set := r.load()
-	set.implicit = x
-	r.store(set)
-}
-
-func (r *optionalResolvers) setBacklogs(x *publishBacklogs) {
-	set := r.load()
-	set.backlogs = x
-	r.store(set)
-}
-
-func (r *optionalResolvers) setWaitlists(x *waitlists) {
-	set := r.load()
-	set.waitlists = x
-	r.store(set)
-}
-
-func (r *optionalResolvers) store(set resolverSet) {
+	f(&set)
 	if set == (resolverSet{}) {
 		r.current.Store(nil)
 	} else {

@@ -20,7 +20,7 @@ type upstreamFeed struct {
 func (t *Topics) adoptUpstream(a *Address, spec subscription.Spec) {
 	la := a.lock()
 	defer la.release()
-	a.resolvers.store(resolverSet{upstream: &upstreamFeed{t, spec}})
+	a.resolvers.edit(func(r *resolverSet) { r.upstream = &upstreamFeed{t, spec} })
 	la.receiversGone(nil)
 }
 

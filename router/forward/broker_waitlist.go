@@ -158,9 +158,7 @@ func (p *batchRouter) holdFetched(a *Address, batch []*links.Delivery) (rest []*
 		case !d.MayAwaitReceiver():
 		case (s == nil && w != nil && w.queue.Len() > 0) || (s != nil && !s.isReady(d, w)):
 			if w = a.ensureWaitlist(p.r.Conn()); w != nil {
-				la := a.lock()
-				p.unmeter(la, []*links.Delivery{d})
-				la.unlock(p.r.Conn())
+				p.unmeterAt(a, []*links.Delivery{d})
 				w.add(a.resolvers.load().spread, from, d)
 				continue
 			}

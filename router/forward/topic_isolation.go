@@ -70,13 +70,7 @@ func (x *isolation) matching(s *subscription.Spec) (n uint64) {
 
 // countIfIsolated counts the messages of d, which are being published at a, unless another router makes their jobs.
 func (p *publication) countIfIsolated(a *Address, d *links.Delivery) {
-	var t *Topics
-	switch {
-	case p.implicit != nil:
-		t = p.implicit.Topics
-	case a.topic != nil: // not an upstream subscription, whose jobs are copies of a message
-		t = a.topic.Topics
-	}
+	t := p.topicsOf(a) // nil for an upstream subscription, whose jobs are copies of a message
 	if x := t.isolated(); x != nil && !d.FromInterior() && (!p.goesUp || p.makesJobs) {
 		x.add(p.name, d.Len())
 	}

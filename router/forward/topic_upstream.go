@@ -29,15 +29,13 @@ func (a *Address) IsUpstreamFeed() bool { return a.resolvers.load().upstream != 
 
 // publishUpstream publishes the jobs that an edge router has sent to a. The connection's guard has checked their topics.
 func (p *batchRouter) publishUpstream(a *Address, x *upstreamFeed, batch []*links.Delivery) {
-	la := a.lock()
-	p.unmeter(la, batch)
-	la.unlock(p.r.Conn())
+	p.unmeterAt(a, batch)
 	for _, d := range links.SplitRuns(batch) {
 		topic := x.spec.Address
 		if subscription.IsPattern(topic) {
 			topic = d.Topic()
 		}
-		p.matchRepresented(x, x.spec.Tenant+topic)
+		p.matchSharedIf(x.Topics, x.spec.Tenant+topic, x.represents)
 		if d.Upload().Active() {
 			x.setStallTimeout(d.Upload(), p.name)
 		}
@@ -49,18 +47,10 @@ func (p *batchRouter) publishUpstream(a *Address, x *upstreamFeed, batch []*link
 	}
 }
 
-// matchRepresented resets p, and fills it with the subscriptions to the named topic that x represents. It takes Topics.mu.
-func (p *publication) matchRepresented(x *upstreamFeed, name string) {
-	p.begin(name, nil)
-	implicit := !x.isConfigured(name)
-	x.mu.RLock()
-	defer x.mu.RUnlock()
-	p.groups = x.matching(p.groups[:0], name, implicit)
-	for _, g := range p.groups {
-		if up, ok := g.spec.Upstream(x.spec.Tenant); ok && up == x.spec {
-			p.addShared(g)
-		}
-	}
+// represents reports whether the upstream subscription stands for the named subscriptions of g.
+func (x *upstreamFeed) represents(g *group) bool {
+	up, ok := g.spec.Upstream(x.spec.Tenant)
+	return ok && up == x.spec
 }
 
 // publishHandedOver publishes a job that the edge router hands over. That router takes every outcome but accepted for a refusal.

@@ -92,10 +92,7 @@ func updatePart(l *summary.Layout, p *summary.Part, key string, uses int) *summa
 // track updates bySide for a destination that is added (n = 1) or removed (n = -1).
 func (x *filterDemand) track(dest *Destination, n int) {
 	if n > 0 && dest.side != nil && !dest.isRemote() {
-		if x.bySide == nil {
-			x.bySide = map[*links.Side]*Destination{}
-		}
-		x.bySide[dest.side] = dest
+		setInMap(&x.bySide, dest.side, dest)
 	} else if x.bySide[dest.side] == dest {
 		delete(x.bySide, dest.side)
 	}

@@ -73,3 +73,11 @@ func (m *smallMap[K, V]) entries(yield func(K, V) bool) {
 		}
 	}
 }
+
+// setInMap sets the value for key in *m, and first makes the map if it is nil.
+func setInMap[K comparable, V any](m *map[K]V, key K, value V) {
+	if *m == nil {
+		*m = make(map[K]V)
+	}
+	(*m)[key] = value
+}

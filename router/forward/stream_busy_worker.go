@@ -12,7 +12,7 @@ import (
 // occupied, and its credit is set aside until that message ends. Other messages then stay at their routers, or go back
 // there, as they do for any worker without credit.
 //
-// The state is Destination.midStream. Everything here but isRouter needs the lock of the address.
+// The state is Destination.midStream. Everything here needs the lock of the address.
 
 // occupiedSweeps is how many consecutive sweeps must find a worker in the middle of a message before it counts as occupied.
 const occupiedSweeps = 2
@@ -71,8 +71,5 @@ func (a lockedAddress) contested(q *queue) bool {
 		shared = q.source != nil && q.source.counted.shared
 	}
 	return shared ||
-		(len(a.dests.list) > 1 && slices.ContainsFunc(a.dests.list, (*Destination).isRouter))
+		(len(a.dests.list) > 1 && slices.ContainsFunc(a.dests.list, (*Destination).leadsToRouter))
 }
-
-// isRouter reports whether s leads to another router: over an edge connection, through a next hop, or to a peer router.
-func (s *Destination) isRouter() bool { return !s.isClient() }

@@ -79,11 +79,7 @@ func (a lockedAddress) hasWaitingMessages() bool {
 }
 
 // stallTimeout returns the stall timeout of the address. It takes the lock of the address.
-func (a *Address) stallTimeout() int64 {
-	a.mu.Lock()
-	defer a.release()
-	return a.StallTimeout
-}
+func (a *Address) stallTimeout() int64 { return a.Control().Treatment().StallTimeout }
 
 // abortIfStalled aborts u if it has exceeded its stall timeout. It is called under the lock of the sender's connection.
 func (a *Address) abortIfStalled(u links.Upload, now int64) {

@@ -31,13 +31,13 @@ func (s *Supply) Contested(r *Router) bool {
 
 // Outranks reports whether a burst from r is queued here, and any router has announced messages of a higher priority
 // than the given one, which is that of the burst. The burst must then not take the credit that was granted for those
-// messages. The result entirely is always false.
-func (s *Supply) Outranks(r *Router, priority uint8) (outranks, entirely bool) {
+// messages.
+func (s *Supply) Outranks(r *Router, priority uint8) bool {
 	if s.burst == 0 || s.expected.Priority() <= priority {
-		return false, false
+		return false
 	}
 	a := s.find(r)
-	return a != nil && a.burst, false
+	return a != nil && a.burst
 }
 
 // BurstLimit returns how many messages and bytes an address may have in flight to r without credit, over a path with the

@@ -29,18 +29,19 @@ func (p *Prefetch) Size(now, rtt int64, rate float64, free int) int {
 // priority among them.
 func (s *Supply) Backlog() (n int, priority uint8) { return s.expected.Messages, s.expected.Priority() }
 
-// Expected returns the results of Backlog, and the longest round-trip time to a router that has such messages. Unlike
-// Backlog, it may visit every ledger.
-func (s *Supply) Expected() (n int, priority uint8, rtt int64) {
-	if n, priority = s.Backlog(); n == 0 {
-		return 0, 0, 0
+// Expected returns the number of messages that Backlog reports, and the longest round-trip time to a router that has such
+// messages. Unlike Backlog, it may visit every ledger.
+func (s *Supply) Expected() (n int, rtt int64) {
+	n = s.expected.Messages
+	if n == 0 {
+		return 0, 0
 	}
 	for a := range s.ledgers.All {
 		if a.expected() > 0 {
 			rtt = max(rtt, a.router.Trip())
 		}
 	}
-	return n, priority, rtt
+	return n, rtt
 }
 
 // Stored reports whether the supply has ledgers, and all of their routers have reported that their messages are at brokers.

@@ -100,11 +100,8 @@ func (p *destinations) candidates(q *queue, d *links.Delivery, c *remoteCredit) 
 // nearestCandidates returns a subset of the remote destinations that includes the nearest one that the messages of q may go
 // to, whether or not it has capacity. The result is valid until the next call of candidates or nearestCandidates.
 func (p *destinations) nearestCandidates(q *queue, c *remoteCredit) []*Destination {
-	if len(p.routers) <= fewRouters {
-		return p.routers
-	}
 	r := c.index()
-	if r == nil {
+	if r == nil || len(p.routers) <= fewRouters {
 		return p.routers
 	}
 	r.begin()

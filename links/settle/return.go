@@ -71,7 +71,7 @@ type Summary struct {
 	// These describe the last retry round.
 	Outcome    messaging.DeliveryState // the last refusal; the zero state if there is none
 	RoundEnded bool
-	Workers    uint64  // identifies the workers that have refused the message
+	Workers    uint64  // a fingerprint of the set of workers that have refused the message: the sum of their hashes
 	Partial    Partial // set if the round has ended without reaching every worker
 }
 

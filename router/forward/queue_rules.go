@@ -12,13 +12,13 @@ import (
 // This file describes an address, its messages and its destinations to package rules, which decides what each kind of address
 // does with each kind of sender. Other files call the functions here, or the methods of rules.Settings.
 
-// These limit the messages that an address keeps for outcomes that may never come, where no limit of a sender applies.
+// These limit the sent messages that an address keeps for a retry, where the credit of their senders does not limit them.
 const (
 	maxKeptBytes    = 64 << 20 // for each address
 	maxKeptMessages = 1 << 15  // for each destination
 )
 
-// kind describes the address as it is now.
+// kind returns the settings and the current state of the address, in the form that package rules needs.
 func (a lockedAddress) kind() rules.Address {
 	k := rules.Address{Settings: &a.Settings}
 	k.HasJobs = a.workers != nil && (a.workers.lingers || a.workers.wasQueue)
@@ -41,7 +41,7 @@ func (a lockedAddress) isSubscribed() bool { return a.named().exists() }
 // rulesFor returns the rules of the address for the sender of d.
 func (a lockedAddress) rulesFor(d *links.Delivery) rules.Rules {
 	job := d.Job()
-	from := rules.Sender{Peer: kindOfPeer(d.From().Peer()), Event: a.answersFor(d), Accepted: job.WasAccepted(), DeadLetter: job.IsDeadLetter()}
+	from := rules.Origin{Peer: kindOfPeer(d.From().Peer()), Event: a.answersFor(d), Accepted: job.WasAccepted(), DeadLetter: job.IsDeadLetter()}
 	return rules.Rules{Address: a.kind(), From: from}
 }
 
@@ -59,7 +59,8 @@ func kindOfPeer(p *links.Peer) rules.Peer {
 
 func isClient(p *links.Peer) bool { return kindOfPeer(p) == rules.Client }
 
-// answersFor reports whether the address is a named subscription, and no other router would send d to it again. It needs no lock.
+// answersFor reports whether the address is a named subscription that alone is responsible for d: if it dropped d, no other router
+// would send d to it again. It needs no lock.
 func (a *Address) answersFor(d *links.Delivery) bool {
 	return a.named() != nil && (d.IsShared() || d.Job().WasAccepted() || (d.Shares() > 0 && !d.FromInterior()))
 }
@@ -70,7 +71,8 @@ func (anycast) keep(a lockedAddress, dest *Destination, d *links.Delivery) settl
 	return a.keepBy(&r, dest, d)
 }
 
-// keepBy is keep for a caller that has the rules for d already, because it divides d among several destinations.
+// keepBy returns the events for which d is kept after it has been sent to dest, according to the rules r. A caller that divides a batch
+// among several destinations passes the same rules for each.
 func (a lockedAddress) keepBy(r *rules.Rules, dest *Destination, d *links.Delivery) settle.Keep {
 	m := rules.Attempt{
 		Presettled: d.Presettled(), Complete: d.Complete(), Crowded: dest.Load() >= maxKeptMessages,
@@ -93,7 +95,7 @@ func (a lockedAddress) keepsForReturn(dest *Destination, d *links.Delivery) bool
 	case dest.isRemote():
 		return d.Settled() && d.Complete()
 	}
-	// A stream that has been recalled (stream_order.go) has been kept until now, and may have to come back to its place in the order.
+	// A streamed multicast that was fetched back from another router is in memory already, and may have to come back once more.
 	recalled := d.NeedsPlace() && !d.AwaitsOrder()
 	return dest.Link().Reports() && ((hasRoom && dest.Load() < maxKeptMessages) || recalled)
 }

@@ -35,7 +35,7 @@ const (
 	Open
 	// Paused makes the message wait for a later sweep.
 	Paused
-	// Final makes the address drop the message, with links.Delivery.Returning as its outcome, or turn it into a dead letter.
+	// Final makes the address drop the message, with links.Delivery.OutcomeOfAttempts as its outcome, or turn it into a dead letter.
 	Final
 	// Due lets the message go to any worker, alternating with the messages that have not failed.
 	Due
@@ -72,10 +72,10 @@ func (t *Record) State() State {
 	return t.state
 }
 
-// Offering implements links.Attempts.
+// Offering implements links.RetryRecord.
 func (t *Record) Offering() bool { return t.state == Open }
 
-// Summary implements links.Attempts.
+// Summary implements links.RetryRecord.
 func (t *Record) Summary() settle.Summary {
 	h, r := &t.history, &t.round
 	s := settle.Summary{Tried: h.Tried, Reason: t.reason, TimedOut: t.timedOut, Outcome: r.outcome, RoundEnded: r.ended, Workers: r.workers}

@@ -47,7 +47,7 @@ type Subscription uint8
 // The kinds of subscription.
 const (
 	NoSubscription Subscription = iota
-	Unnamed                     // it ends with its link; topics themselves count as this kind too
+	Unnamed                     // it has no name, and ends when its link detaches; also used for the address of a topic itself
 	Shared                      // it has a name, and is neither durable nor declared
 	Durable                     // it has a name, and is durable or declared in the configuration
 )

@@ -1,7 +1,7 @@
 // Package rules says what each kind of address does with the messages of each kind of sender. It has no link, lock or clock:
 // package forward collects the facts (queue_rules.go), and acts on the answers.
 //
-// A Rules value is an Address and a Sender. It answers five questions about a message:
+// A Rules value is an Address and the Origin of a message. It answers five questions about a message:
 //
 //	IsJob, Keep   is it kept after it has been sent, and for which events?
 //	Wait          does it wait while there is no receiver? (PlaceholderTime, if one is expected back)

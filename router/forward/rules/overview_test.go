@@ -54,9 +54,9 @@ func TestOverview(t *testing.T) {
 	var text strings.Builder
 	text.WriteString(overviewHeading)
 	var rows []string
-	add := func(name string, a Address, senders ...Sender) {
+	add := func(name string, a Address, senders ...Origin) {
 		for _, from := range senders {
-			sender := map[Sender]string{
+			sender := map[Origin]string{
 				client: "client", router: "router", broker: "broker", publisher: "publisher", accepted: "accepted job", deadLetter: "dead letter",
 			}[from]
 			rows = append(rows, name+"\t"+sender+"\t"+overviewRow(Rules{a, from}))

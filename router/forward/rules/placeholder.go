@@ -15,7 +15,7 @@ const (
 	Reconnects                // the router has made it reconnect
 )
 
-// A Backlog says which messages wait behind a placeholder.
+// A Backlog says which kind of messages wait for the return of an absent receiver.
 type Backlog uint8
 
 // The kinds of backlog.
@@ -26,22 +26,22 @@ const (
 	ClientBacklog         // they come from clients of this router
 )
 
-// The times for which a placeholder stays.
+// The times for which an address waits for the return of a receiver.
 const (
 	ShortWait     = 2 * time.Second
 	ReconnectWait = 10 * time.Second // twice what Spring waits
 	LongWait      = time.Minute
 )
 
-// PlaceholderTime returns how long a backlog waits behind a placeholder, from when the receiver has left. For NoBacklog, it returns how
-// long the placeholder stays without messages. The caller passes Gone if the address cannot have a placeholder now.
+// PlaceholderTime returns for how long after the last receiver has left the address keeps messages waiting for its return. For
+// NoBacklog, it returns for how long an empty address expects the receiver. The caller passes Gone if the address cannot wait now.
 func (s *Settings) PlaceholderTime(why Absence, backlog Backlog) time.Duration {
 	switch {
 	case s.WorkQueue && backlog == ClientBacklog:
 		return Forever
 	case why == Gone, s.SingleActive:
 		return 0
-	case s.WorkQueue && why != Polls: // jobs wait at their first router, without a guess
+	case s.WorkQueue && why != Polls: // jobs wait at their sender's router anyway, so the queue need not guess whether the receiver returns
 		return 0
 	case backlog == NoBacklog && why == Reconnects:
 		return ReconnectWait

@@ -18,18 +18,19 @@ const (
 	Broker       // a broker, which still has the message and retries it itself
 )
 
-// A Sender says who has sent a message, and whether this router has taken responsibility for it.
-type Sender struct {
+// An Origin says from which kind of peer a message has come, and whether this router has taken responsibility for it.
+type Origin struct {
 	Peer       Peer
 	Event      bool // the address is a named subscription, and no other router would send the message to it again
 	Accepted   bool // this router has accepted the job in place of a worker
 	DeadLetter bool // the message is a job that another queue has given up
 }
 
-// Rules are the rules of one address for the messages of one sender.
+// A Rules combines the state of an address with the origin of a message. Its methods decide whether that message is kept after sending,
+// waits for a receiver, is accepted on arrival or is retried.
 type Rules struct {
 	Address
-	From Sender
+	From Origin
 }
 
 // IsJob reports whether the messages are jobs.
@@ -53,7 +54,7 @@ type Attempt struct {
 // Keep returns the events for which a message is kept after it has been sent. Unsettled jobs need no limit on their number,
 // because the credit of their senders is one.
 func (r Rules) Keep(m Attempt) settle.Keep {
-	// A streamed event has a place in the order of all streams, to which it could not return.
+	// Routers send streamed multicasts in an agreed sequence, which a second attempt at a subscription would break.
 	job := r.WorkQueue && r.From.Peer != Broker && (m.Complete || !r.Subscription.IsNamed())
 	awaited := !m.Presettled && m.Complete
 	protected := r.Holds() && awaited && m.Protectable && !m.Crowded
@@ -62,7 +63,7 @@ func (r Rules) Keep(m Attempt) settle.Keep {
 		return settle.KeepForRefusal
 	case !m.Crowded && ((job && r.Subscription != Shared) || r.From.DeadLetter || r.From.Accepted):
 		return settle.KeepForRefusal
-	case r.Redeliver && awaited && (r.Subscription != NoSubscription || r.Groups): // a broker could not retry it for these alone
+	case r.Redeliver && awaited && (r.Subscription != NoSubscription || r.Groups): // if a broker resent it, other subscribers would get it twice, or its group be out of order
 		return settle.KeepForRefusal
 	case r.Redeliver && awaited, m.Transacted, m.Prefetches && protected:
 		return settle.KeepForLoss
@@ -83,7 +84,7 @@ type Unroutable struct {
 	Undecided  bool // the filter of its subscription is too costly for this router to evaluate
 	// AwaitsUplink says that the subscription has workers behind this edge router's uplink, whose link is not attached yet.
 	AwaitsUplink bool
-	Held         bool // the address Holds, and the message qualifies for that
+	Held         bool // it is an ordinary message of a client that is still attached, and Address.Holds is true
 	Settled      bool // its sender does not wait for an outcome
 	Stored       bool // it has come from a broker by way of another router
 	FromEdge     bool // it has come from an edge router, on a link whose credit follows that of the receivers

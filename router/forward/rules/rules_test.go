@@ -33,13 +33,13 @@ func queueWith(s Settings) Address {
 
 // The usual kinds of sender.
 var (
-	client     = Sender{Peer: Client}
-	service    = Sender{Peer: Service}
-	router     = Sender{Peer: Router}
-	broker     = Sender{Peer: Broker}
-	publisher  = Sender{Peer: Client, Event: true}
-	accepted   = Sender{Peer: Client, Accepted: true}
-	deadLetter = Sender{Peer: Client, DeadLetter: true}
+	client     = Origin{Peer: Client}
+	service    = Origin{Peer: Service}
+	router     = Origin{Peer: Router}
+	broker     = Origin{Peer: Broker}
+	publisher  = Origin{Peer: Client, Event: true}
+	accepted   = Origin{Peer: Client, Accepted: true}
+	deadLetter = Origin{Peer: Client, DeadLetter: true}
 )
 
 // every calls f with each value of a struct whose fields are booleans, or have their values listed here.
@@ -79,7 +79,7 @@ func all[T any]() (list []T) {
 
 // everyRules calls f with the rules of each address whose settings differ only in the given ones, for each sender.
 func everyRules(settings []Settings, f func(Rules)) {
-	senders := all[Sender]()
+	senders := all[Origin]()
 	every(func(a Address) {
 		for i := range settings {
 			a.Settings = &settings[i]
@@ -143,7 +143,7 @@ func TestIsJob(t *testing.T) {
 		"at a work queue":                   {Rules{workQueue, client}, true},
 		"also from another router":          {Rules{workQueue, router}, true},
 		"a broker retries by itself":        {Rules{workQueue, broker}, false},
-		"unless it has been told accepted":  {Rules{durable, Sender{Peer: Broker, Accepted: true}}, true},
+		"unless it has been told accepted":  {Rules{durable, Origin{Peer: Broker, Accepted: true}}, true},
 		"a dead letter is one at any place": {Rules{waypoint, deadLetter}, true},
 	} {
 		if got := c.IsJob(); got != c.want {
@@ -250,10 +250,10 @@ func TestWait(t *testing.T) {
 		"after the broker has left":         {Rules{grouped, broker}, Unroutable{Settled: true}, WaitNot},
 		"at a shutdown":                     {Rules{grouped, broker}, Unroutable{Stopping: true}, WaitNot},
 		"a client's job in a group":         {Rules{grouped, client}, Unroutable{Stopping: true}, WaitForReceiver},
-		"an accepted job from a router":     {Rules{workQueue, Sender{Peer: Router, Accepted: true}}, Unroutable{}, WaitForReceiver},
+		"an accepted job from a router":     {Rules{workQueue, Origin{Peer: Router, Accepted: true}}, Unroutable{}, WaitForReceiver},
 		"a dead letter for a broker":        {Rules{waypoint, deadLetter}, Unroutable{}, WaitForReceiver},
 		"after its address has ended":       {Rules{releasing, deadLetter}, Unroutable{}, WaitNot},
-		"an event":                          {Rules{durable, Sender{Peer: Router, Event: true}}, Unroutable{Subscribed: true}, WaitForReceiver},
+		"an event":                          {Rules{durable, Origin{Peer: Router, Event: true}}, Unroutable{Subscribed: true}, WaitForReceiver},
 		"after its subscription has ended":  {Rules{durable, publisher}, Unroutable{}, WaitNot},
 		"an event that is not wanted":       {Rules{shared, publisher}, Unroutable{Subscribed: true, Unwanted: true}, WaitNot},
 		"an event with a costly filter":     {Rules{durable, publisher}, Unroutable{Subscribed: true, Undecided: true}, WaitNot},

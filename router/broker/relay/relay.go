@@ -351,10 +351,10 @@ func (e *end) Refused(why transport.CloseCause) {
 // Detached implements transport.Detached. Gone follows.
 func (e *end) Detached(why transport.CloseCause) { e.cause = why }
 
-// gone notes that the link is no longer there. It returns false if this end has ended it.
-func (e *end) gone(closed bool) bool {
+// gone notes that the link is no longer there.
+func (e *end) gone(closed bool) {
 	if e.state == ended {
-		return false
+		return
 	}
 	switch {
 	case !e.conn.Opened():
@@ -373,7 +373,6 @@ func (e *end) gone(closed bool) bool {
 		closed = (closed || e.relay.request.Durable) && !e.outlives()
 	}
 	e.leave(closed)
-	return true
 }
 
 func hasCondition(err *amqp.Error, c amqp.Condition) bool { return err != nil && err.Condition == c }

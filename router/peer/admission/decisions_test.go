@@ -83,8 +83,8 @@ func TestPlacesOfMessages(t *testing.T) {
 	}
 	equal(t, "a message from an edge router", found(rt.enter([]byte("_topo/0/B/x"), '0')), "Linside")
 	equal(t, "a client's message", found(rt.Place([]byte("_topo/0/B/x"), '0')), "Linside")
-	_, key, _ := NewClient(rt, links.Budgets{}, new(links.Peer), links.Endpoint).resolve("_topo/0/B/x", true)
-	equal(t, "a client's link", key, "Linside")
+	inside, _ := NewClient(rt, links.Budgets{}, new(links.Peer), links.Endpoint).resolve("_topo/0/B/x", true)
+	equal(t, "a client's link", inside.Key, "Linside")
 
 	equal(t, "the link to a work queue counts its jobs", newJobSender(rt.find(address.Parse("jobs", rt.Identity))) != nil, true)
 	equal(t, "other links do not", newJobSender(rt.find(address.Parse("q", rt.Identity))), nil)
@@ -104,7 +104,7 @@ func TestOnlyRealDynamicTargetsEscapeUnavailable(t *testing.T) {
 		{messaging.Target{Address: "gone/_$temp.b", Dynamic: true}, "M0gone/_$temp.b"},
 		{messaging.Target{Address: "gone/_$temp.b"}, "M0gone/_$temp.b"},
 	} {
-		a, _, refusal := c.resolveTarget(&test.target, nil)
+		a, refusal := c.resolveTarget(&test.target, nil)
 		equal(t, test.target.Address, found(a, refusal), test.want)
 	}
 }

@@ -15,7 +15,7 @@ const dynamicPrefix = "_$temp."
 // resolveTarget calls resolve for the target of an incoming link. The router chooses the name of a dynamic target, so no
 // address section can be expected to match it. If the default distribution is unavailable, such a target is therefore
 // balanced instead.
-func (c *Client) resolveTarget(t *messaging.Target, capabilities []amqp.Symbol) (*forward.Address, string, *amqp.Error) {
+func (c *Client) resolveTarget(t *messaging.Target, capabilities []amqp.Symbol) (*forward.Address, *amqp.Error) {
 	if t.Dynamic {
 		name := address.Parse(t.Address, c.router.Identity)
 		if rule := c.router.Treatment(name); rule.Default && rule.Distribution == forward.Unavailable {

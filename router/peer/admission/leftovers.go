@@ -42,9 +42,9 @@ func (rt *Router) makeQueue(name address.Address, user leftover.Account) (*forwa
 	if refusal := user.AdmitQueue(rt.Table.Memory()); refusal != nil {
 		return nil, refusal
 	}
-	a, refusal := rt.Table.WorkQueue(name)
+	a := rt.Table.WorkQueue(name)
 	user.ChargeQueue(&madeQueue{a, user, time.Now()}, true)
-	return a, refusal
+	return a, nil
 }
 
 // heirQueue implements forward.Anonymous.HeirQueue. The queues that it creates are bounded by memory, and charged to no user.
@@ -61,7 +61,7 @@ func (rt *Router) heirQueue(to []byte, phase byte) *forward.Address {
 	}
 	name := address.Parse(string(to), rt.Identity).WithPhase(phase)
 	if name.Class == address.Mobile && rt.Treatment(name).WorkQueue && forward.HasRoomForHandover(rt.Table.Memory(), false) {
-		a, _ = rt.Table.WorkQueue(name)
+		a = rt.Table.WorkQueue(name)
 	}
 	return a
 }

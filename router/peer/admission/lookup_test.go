@@ -45,7 +45,7 @@ func TestLookup_ProtocolOfRouters(t *testing.T) {
 		"_edge/E/$sluice.1/+M0q", "_local/$sluice.1",
 	} {
 		for _, sends := range []bool{true, false} {
-			if _, _, refusal := c.resolve(to, sends); refusal == nil || refusal.Condition != amqp.CondNotAllowed {
+			if _, refusal := c.resolve(to, sends); refusal == nil || refusal.Condition != amqp.CondNotAllowed {
 				t.Errorf("%s, sends %v: %v", to, sends, refusal)
 			}
 		}

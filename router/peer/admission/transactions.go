@@ -199,7 +199,7 @@ func (t *transactions) Follow(link links.Info, m transaction.Envelope, local boo
 	if rule := rt.Treatment(address.Parse(to, rt.Identity)); rule.Topic || (local && !rule.Release && !rule.WorkQueue) {
 		return nil
 	}
-	a, _, refusal := t.client.resolve(to, true, link.Capabilities...)
+	a, refusal := t.client.resolve(to, true, link.Capabilities...)
 	if refusal != nil { // the commit will get the same refusal
 		return nil
 	}

@@ -94,23 +94,15 @@ func NewPlain(t *Table, a Addresses, l Limits) *Plain {
 	return &Plain{table: t, addresses: a, limits: l}
 }
 
-// Usage returns the number of open transactions of the connection, and the bytes that the router holds for them. P may be nil.
-func (p *Plain) Usage() (open int, bytes int64) {
-	if p == nil {
-		return 0, 0
-	}
-	return len(p.table.open), p.bytes
-}
+// Usage returns the number of open transactions of the connection, and the bytes that the router holds for them.
+func (p *Plain) Usage() (open int, bytes int64) { return len(p.table.open), p.bytes }
 
 // Timeout returns Limits.Timeout, or its default.
 func (p *Plain) Timeout() time.Duration { return p.limits.Timeout }
 
 // Close records that the connection has ended, and rolls back the transactions whose commit has not begun. Committed
-// messages are still delivered. P may be nil.
+// messages are still delivered.
 func (p *Plain) Close() {
-	if p == nil {
-		return
-	}
 	p.closed = true
 	for _, x := range p.table.open {
 		if x.state != deciding { // else the broker's answer still comes

@@ -13,9 +13,6 @@ func (s *Server) Logins() []login.Record {
 	records := []login.Record{}
 	for key := range s.connections.Range {
 		c := key.(*connection)
-		if c.In && c.acceptedBy == nil { // skip the router's own clients
-			continue
-		}
 		c.Driver.Do(func(conn *transport.Conn) {
 			if c.Opened && !c.login.NeedsToken() {
 				records = append(records, c.record(conn))

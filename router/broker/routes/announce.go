@@ -3,16 +3,15 @@ package routes
 import (
 	"slices"
 
-	"sluice/router/address"
 	"sluice/router/broker/containers"
 )
 
 // announce notifies other routers when a pattern gains its first destination at this router, or loses its last. A container
 // does not count if the policy bars it from the whole pattern, since it would draw links away from routers whose containers
 // may serve the pattern. It is called under the table's lock.
-func (t *Table) announce(d Direction, pattern address.Pattern, p *place) {
+func (t *Table) announce(d Direction, p *place) {
 	served := slices.ContainsFunc(p.here, func(o destination) bool {
-		return o.access == nil || o.access.MayServe(d == Out, pattern)
+		return o.access == nil || o.access.MayServe(d == Out, p.pattern)
 	})
 	if served == p.announced {
 		return
@@ -27,13 +26,10 @@ func (t *Table) announce(d Direction, pattern address.Pattern, p *place) {
 func (t *Table) Review(access containers.Authorizer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for d := range t.trees {
-		t.trees[d].All(func(pattern address.Pattern, p *place) bool {
-			if slices.ContainsFunc(p.here, func(o destination) bool { return o.access == access }) {
-				t.announce(Direction(d), pattern, p)
-				t.noteCoordinator(p)
-			}
-			return true
-		})
-	}
+	t.eachPlace(func(d Direction, p *place) {
+		if slices.ContainsFunc(p.here, func(o destination) bool { return o.access == access }) {
+			t.announce(d, p)
+			t.noteCoordinator(p)
+		}
+	})
 }

@@ -145,7 +145,7 @@ func (t *Table) Add(r *Route) {
 	defer t.mu.Unlock()
 	p := t.place(r.Direction, r.Pattern, Key(r.Direction, r.Text))
 	p.routes = append(p.routes, r)
-	t.settle(r.Direction, r.Pattern, p)
+	t.settle(r.Direction, p)
 }
 
 // Remove removes a route that has been added. Links that go on by it stay.
@@ -157,20 +157,17 @@ func (t *Table) Remove(r *Route) {
 		return
 	}
 	p.routes = slices.DeleteFunc(p.routes, func(o *Route) bool { return o == r })
-	t.settle(r.Direction, r.Pattern, p)
+	t.settle(r.Direction, p)
 }
 
 // Counts are the numbers of routes of this router, and of those that other routers have told of.
 func (t *Table) Counts() (own, others int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for d := range t.trees {
-		t.trees[d].All(func(_ address.Pattern, p *place) bool {
-			own += len(p.routes)
-			others += len(p.there)
-			return true
-		})
-	}
+	t.eachPlace(func(_ Direction, p *place) {
+		own += len(p.routes)
+		others += len(p.there)
+	})
 	return own, others
 }
 
@@ -178,12 +175,9 @@ func (t *Table) Counts() (own, others int) {
 func (t *Table) Keys() (keys []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for d := range t.trees {
-		t.trees[d].All(func(_ address.Pattern, p *place) bool {
-			keys = append(keys, p.key)
-			return true
-		})
-	}
+	t.eachPlace(func(_ Direction, p *place) {
+		keys = append(keys, p.key)
+	})
 	slices.Sort(keys)
 	return keys
 }
@@ -215,6 +209,16 @@ func (t *Table) Active(r *Route) bool {
 	return r.Client != nil || slices.ContainsFunc(t.containers, r.To.Selects)
 }
 
+// eachPlace calls f for every pattern in both directions. It is called under the table's lock.
+func (t *Table) eachPlace(f func(Direction, *place)) {
+	for d := range t.trees {
+		t.trees[d].All(func(_ address.Pattern, p *place) bool {
+			f(Direction(d), p)
+			return true
+		})
+	}
+}
+
 func (t *Table) place(d Direction, pattern address.Pattern, key string) *place {
 	p, ok := t.trees[d].Get(pattern)
 	if !ok {
@@ -228,7 +232,7 @@ func (t *Table) place(d Direction, pattern address.Pattern, key string) *place {
 
 // settle brings the destinations here of a pattern up to date, and tells whether there are some
 // now where there were none, or the other way round.
-func (t *Table) settle(d Direction, pattern address.Pattern, p *place) (changed bool) {
+func (t *Table) settle(d Direction, p *place) (changed bool) {
 	had := len(p.here) > 0
 	p.here = nil
 	for _, r := range p.routes {
@@ -242,10 +246,10 @@ func (t *Table) settle(d Direction, pattern address.Pattern, p *place) (changed 
 		}
 	}
 	has := len(p.here) > 0
-	t.announce(d, pattern, p)
+	t.announce(d, p)
 	if len(p.routes) == 0 && len(p.there) == 0 {
-		t.trees[d].Remove(pattern)
-		t.changed(d, pattern, false)
+		t.trees[d].Remove(p.pattern)
+		t.changed(d, p.pattern, false)
 		t.any.Store(t.trees[In].Len()+t.trees[Out].Len() > 0)
 	}
 	t.noteCoordinator(p)
@@ -255,15 +259,12 @@ func (t *Table) settle(d Direction, pattern address.Pattern, p *place) (changed 
 // settleAll is settle for all patterns that lead to a container, because it has come or gone.
 func (t *Table) settleAll(c *containers.Container, what string) {
 	changed := 0
-	for d := range t.trees {
-		t.trees[d].All(func(pattern address.Pattern, p *place) bool {
-			leads := slices.ContainsFunc(p.routes, func(r *Route) bool { return r.To.Selects(c) })
-			if leads && t.settle(Direction(d), pattern, p) {
-				changed++
-			}
-			return true
-		})
-	}
+	t.eachPlace(func(d Direction, p *place) {
+		leads := slices.ContainsFunc(p.routes, func(r *Route) bool { return r.To.Selects(c) })
+		if leads && t.settle(d, p) {
+			changed++
+		}
+	})
 	if changed > 0 {
 		t.Log.Info().Str("container", c.ID).Str("connection", c.Name).Int("routes", changed).Msg(what)
 	}
@@ -303,7 +304,7 @@ func (t *Table) Learn(key, router string, knows bool) bool {
 	if knows {
 		p.there = append(p.there, destination{router: router})
 	}
-	t.settle(d, pattern, p)
+	t.settle(d, p)
 	return true
 }
 

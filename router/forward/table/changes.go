@@ -131,14 +131,11 @@ func (c *Changes) Stale(f func(a *forward.Address, name, differences string, dis
 		disputed bool
 	}
 	var list []item
-	for i := range c.t.shards {
-		s := &c.t.shards[i]
-		s.mu.Lock()
+	c.t.eachShard(func(s *shard) {
 		for e, m := range s.stale {
 			list = append(list, item{m, e.a, m.disputed(e.announced)})
 		}
-		s.mu.Unlock()
-	}
+	})
 	for _, i := range list {
 		f(i.a, i.name, i.text, i.disputed)
 	}
@@ -252,14 +249,11 @@ func (c *Changes) update(name address.Address, a *forward.Address, f func(*shard
 
 // Replaced returns the addresses that have been replaced and still have users.
 func (c *Changes) Replaced() (list []*forward.Address) {
-	for i := range c.t.shards {
-		s := &c.t.shards[i]
-		s.mu.Lock()
+	c.t.eachShard(func(s *shard) {
 		for e := range s.replaced {
 			list = append(list, e.a)
 		}
-		s.mu.Unlock()
-	}
+	})
 	return list
 }
 

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"crypto/tls"
+	"slices"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -154,12 +155,7 @@ func (s *Server) closeRevoked() {
 
 // revoked reports whether a mesh that this router belongs to has revoked a site.
 func (s *Server) revoked(site string) bool {
-	for _, m := range s.members.Range {
-		if m.(*enroll.Member).Revoked(site) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.allMembers(), func(m *enroll.Member) bool { return m.Revoked(site) })
 }
 
 func (s *Server) allMembers() (list []*enroll.Member) {
@@ -171,8 +167,8 @@ func (s *Server) allMembers() (list []*enroll.Member) {
 
 // sites returns the names of the sites that have joined a mesh that this router belongs to.
 func (s *Server) sites() (names []string) {
-	for _, m := range s.members.Range {
-		names = append(names, m.(*enroll.Member).Joined()...)
+	for _, m := range s.allMembers() {
+		names = append(names, m.Joined()...)
 	}
 	return names
 }

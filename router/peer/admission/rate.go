@@ -68,12 +68,10 @@ func (c *Connection) reviewRate(before *access.Rights) {
 		return
 	}
 	limit := c.rateLimit()
-	c.conn.Sessions(func(s *transport.Session) {
-		s.Links(func(l transport.Link) {
-			if p := paced(l); p != nil {
-				p.SetRateLimit(limit)
-				p.Relieve()
-			}
-		})
+	eachLink(c.conn, func(l transport.Link) {
+		if p := paced(l); p != nil {
+			p.SetRateLimit(limit)
+			p.Relieve()
+		}
 	})
 }

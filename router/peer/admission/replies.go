@@ -19,15 +19,10 @@ func (c *Connection) ownsReplyAddress(conn *transport.Conn, text string) (owns b
 		return false
 	}
 	key := name.Key()
-	conn.Sessions(func(s *transport.Session) {
-		s.Links(func(l transport.Link) {
-			switch l := l.(type) {
-			case *links.Receiver:
-				owns = owns || (l.Info().Dynamic && l.Info().Key == key)
-			case *links.Sender:
-				owns = owns || (l.Info().Dynamic && l.Info().Key == key)
-			}
-		})
+	eachLink(conn, func(l transport.Link) {
+		if l, ok := l.(links.AddressLink); ok && l.Info().Dynamic && l.Info().Key == key {
+			owns = true
+		}
 	})
 	return owns
 }

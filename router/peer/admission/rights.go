@@ -193,13 +193,11 @@ func (c *Connection) answerable(conn *transport.Conn, to string) (may bool) {
 		return true
 	}
 	at := address.Parse(to, c.router.Identity)
-	conn.Sessions(func(s *transport.Session) {
-		s.Links(func(l transport.Link) {
-			if out, is := l.(*links.Sender); is {
-				from, _ := address.ParseKey(out.Info().Key)
-				may = may || from.WithPhase(at.Phase) == at
-			}
-		})
+	eachLink(conn, func(l transport.Link) {
+		if out, is := l.(*links.Sender); is {
+			from, _ := address.ParseKey(out.Info().Key)
+			may = may || from.WithPhase(at.Phase) == at
+		}
 	})
 	return may
 }
@@ -283,35 +281,33 @@ func (c *Connection) Review(conn *transport.Conn, r *access.Rights) {
 	}
 	kept := map[amqp.Role]int{}
 	var end []func()
-	conn.Sessions(func(s *transport.Session) {
-		s.Links(func(l transport.Link) {
-			e, a := c.asked(l)
-			switch {
-			case a == nil:
-				return
-			case !e.Asked():
-				if refusal := c.reauthorize(l); refusal != nil {
-					end = append(end, func() { e.Detach(false, refusal) }) // closing would delete a durable subscription
-				}
-				return
-			case c.essential(l):
-				if a.Role == amqp.RoleReceiver {
-					if refusal := c.decideEdgeID(a.Source.Address).Err; refusal != nil {
-						end = append(end, func() { conn.Close(refusal) })
-					}
-				}
-				return
+	eachLink(conn, func(l transport.Link) {
+		e, a := c.asked(l)
+		switch {
+		case a == nil:
+			return
+		case !e.Asked():
+			if refusal := c.reauthorize(l); refusal != nil {
+				end = append(end, func() { e.Detach(false, refusal) }) // closing would delete a durable subscription
 			}
-			if v := c.reviewLink(l, a, kept[a.Role]); v.Err != nil {
-				end = append(end, func() {
-					refusal := c.denyLink(a.Role, v)
-					conn.ReportRefusal(transport.Refusal{Err: refusal, Attach: a})
-					e.Detach(true, refusal)
-				})
-			} else {
-				kept[a.Role]++
+			return
+		case c.essential(l):
+			if a.Role == amqp.RoleReceiver {
+				if refusal := c.decideEdgeID(a.Source.Address).Err; refusal != nil {
+					end = append(end, func() { conn.Close(refusal) })
+				}
 			}
-		})
+			return
+		}
+		if v := c.reviewLink(l, a, kept[a.Role]); v.Err != nil {
+			end = append(end, func() {
+				refusal := c.denyLink(a.Role, v)
+				conn.ReportRefusal(transport.Refusal{Err: refusal, Attach: a})
+				e.Detach(true, refusal)
+			})
+		} else {
+			kept[a.Role]++
+		}
 	})
 	for _, f := range end {
 		f()

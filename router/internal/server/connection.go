@@ -414,12 +414,10 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 			opened(c.Log.Debug())
 			h.OnUse = func() {
 				c.looks = false
-				log := c.lines(s, "Connection Opened")
-				opened(log.Info())
+				opened(c.lines(s, "Connection Opened").Info())
 			}
 		} else {
-			log := c.lines(s, "Connection Opened")
-			opened(log.Info())
+			opened(c.lines(s, "Connection Opened").Info())
 		}
 		if p, is := to.(*admission.Client); is && c.Role == config.RoleRouteContainer && !announcesClose(open) {
 			relay.Meet(conn, open)

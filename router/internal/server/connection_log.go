@@ -23,24 +23,20 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 		case c.Role.BetweenRouters() && s.Ready() && c.Handler.Container != s.cfg.ID: // the loss of another router deserves a warning
 			return c.Log.Warn()
 		}
-		log := c.lines(s, "Connection Closed")
-		return log.Info()
+		return c.lines(s, "Connection Closed").Info()
 	}
 	switch {
 	case errors.Is(err, io.EOF) && !c.Opened && c.login.Reason != "": // the client has left after its login was refused
-		log := c.Log.Sample(s.logs.Throttle(logging.Server, "authentication failed"))
-		c.account(log.Warn()).Str("tried", c.login.Tried()).Str("because", c.login.Reason).Msg("Connection Closed: authentication failed")
+		c.account(c.throttled(s, "authentication failed").Warn()).Str("tried", c.login.Tried()).Str("because", c.login.Reason).Msg("Connection Closed: authentication failed")
 		return err
 	case errors.Is(err, io.EOF) && c.WebSocket && c.Driver.Conn().Unanswered() != "":
 		c.account(c.Log.Debug()).Msg("Connection Closed: a web page asked for the login mechanisms, and did not log in")
 		return err
 	case errors.Is(err, io.EOF) && c.In && c.Driver.Conn().Unanswered() != "":
-		log := c.Log.Sample(s.logs.Throttle(logging.Server, "authentication failed"))
-		c.account(log.Warn()).Msg("Connection Closed: " + c.Driver.Conn().Unanswered())
+		c.account(c.throttled(s, "authentication failed").Warn()).Msg("Connection Closed: " + c.Driver.Conn().Unanswered())
 		return err
 	case c.In && stranger(c.Driver.Conn(), cause) != "":
-		log := c.Log.Sample(s.logs.Throttle(logging.Server, "Connection Closed (not AMQP 1.0)"))
-		log.Warn().Str("listener", c.listener).Msg("Connection Closed: " + stranger(c.Driver.Conn(), cause))
+		c.throttled(s, "Connection Closed (not AMQP 1.0)").Warn().Str("listener", c.listener).Msg("Connection Closed: " + stranger(c.Driver.Conn(), cause))
 		return err
 	case errors.Is(err, io.EOF) && !closedFor(cause):
 		c.account(event()).Msg("Connection Closed: " + amqp.SocketClosed)
@@ -53,18 +49,17 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 		case cause.Err.Condition == amqp.CondInternalError && !c.Opened: // the login could not be checked
 			kind = loginPutOff
 		}
-		log := c.Log
+		log := &c.Log
 		if c.Connector == nil || c.pooled { // a connector's primary connection is limited by its retry pauses and Connector.Quiet
-			log = c.Log.Sample(s.logs.Throttle(logging.Server, kind))
+			log = c.throttled(s, kind)
 		}
 		switch {
 		case cause.Err == errTokenExpired: // no warning, since the client knew when its token would expire
 		case cause.Err.Condition == amqp.CondConnectionForced && !cause.Remote && err == nil, c.Role.BetweenRouters() && (isShutdown(cause.Err) || isBehind(cause.Err)):
 			// This router has closed the connection of its own accord, or another router has shut down cleanly or is catching up.
-			log = c.lines(s, "Connection Closed")
-			event = func() *zerolog.Event { return log.Info() }
+			event = c.lines(s, "Connection Closed").Info
 		case c.Driver.Conn().FramesIn > 0 || cause.Err.Condition == amqp.CondUnauthorizedAccess:
-			event = func() *zerolog.Event { return log.Warn() }
+			event = log.Warn
 		}
 		e := c.account(event())
 		if tried := c.login.Tried(); tried != "" && !c.Opened {
@@ -108,11 +103,16 @@ func closedFor(cause *transport.CloseCause) bool {
 // lines returns the logger for a kind of line that every connection has. The lines of accepted clients and pooled
 // connections are throttled, because clients can provoke many of them. Routers and the primary connections of connectors are
 // few, and each of their lines matters.
-func (c *connection) lines(s *Server, kind string) zerolog.Logger {
+func (c *connection) lines(s *Server, kind string) *zerolog.Logger {
 	if (!c.In && !c.pooled) || c.Role.BetweenRouters() {
-		return c.Log
+		return &c.Log
 	}
-	return c.Log.Sample(s.logs.Throttle(logging.Server, kind))
+	return c.throttled(s, kind)
+}
+
+// throttled returns the connection's logger for a kind of line whose rate is limited for all connections together.
+func (c *connection) throttled(s *Server, kind string) *zerolog.Logger {
+	return new(c.Log.Sample(s.logs.Throttle(logging.Server, kind)))
 }
 
 // account adds the totals of a connection that has ended to a log event: its duration, container and user, and the bytes and

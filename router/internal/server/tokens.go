@@ -9,7 +9,6 @@ import (
 	"sluice/amqp/transport"
 	"sluice/router/access"
 	"sluice/router/control/cbs"
-	"sluice/router/control/logging"
 	"sluice/router/control/login"
 	"sluice/router/control/measure"
 	"sluice/router/control/oauth"
@@ -69,8 +68,7 @@ func (s *Server) putToken(ctx context.Context, c *connection, token string) cbs.
 	if err == nil {
 		return cbs.Status{Code: cbs.Accepted, Text: "Accepted"}
 	}
-	log := c.Log.Sample(s.logs.Throttle(logging.Server, "authentication failed"))
-	log.Warn().Str("user", c.Handler.UserName()).Str("because", err.Error()).Msg("a new token for the connection was refused")
+	c.throttled(s, "authentication failed").Warn().Str("user", c.Handler.UserName()).Str("because", err.Error()).Msg("a new token for the connection was refused")
 	s.state.RecordRefusal(measure.Refusal{
 		Kind: measure.LoginRefusal, User: c.Handler.UserName(), Host: c.Host, Rule: "oauthProvider", Reason: err.Error(),
 	})
@@ -104,8 +102,7 @@ func (s *Server) useToken(c *connection, id oauth.Identity) (err error) {
 	case c.guest != nil:
 		c.guest.Regroup(id.Groups)
 	}
-	log := c.lines(s, "token renewed")
-	log.Info().Str("user", id.User).Time("expires", id.Expires).Msg(event)
+	c.lines(s, "token renewed").Info().Str("user", id.User).Time("expires", id.Expires).Msg(event)
 	return nil
 }
 

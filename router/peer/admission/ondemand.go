@@ -29,11 +29,7 @@ func (c *Client) routing(plain links.Forwarder, waypoint string, of *Connection)
 }
 
 func (c *Connection) onDemandFailed(to string, why *amqp.Error) {
-	log := c.log
-	if t := c.router.LossLines; t != nil {
-		log = log.Sample(t)
-	}
-	c.who(log.Warn()).Str("address", to).Str("condition", string(why.Condition)).
+	c.who(c.sampled(c.router.LossLines).Warn()).Str("address", to).Str("condition", string(why.Condition)).
 		Msg("the broker closed the link of an anonymous sender: " + why.Description)
 }
 

@@ -1,7 +1,6 @@
 package uplink
 
 import (
-	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/wire"
@@ -19,10 +18,8 @@ func (u *Uplink) tellAutoLinks(core *transport.Session) error {
 		u.Routes.SetSilentUplink()
 		return nil
 	}
-	s := links.NewControlSender(nil, links.ControlSenderOptions{QueueBytes: autoLinkQueue})
-	a := qd.Attach(amqp.RoleSender, "", wire.AutoLinksTarget)
-	a.Source = nil
-	if _, err := core.Attach(s, a); err != nil {
+	s, err := attachSender(core, wire.AutoLinksTarget, autoLinkQueue, links.ControlEvents{})
+	if err != nil {
 		return err
 	}
 	u.unwatch = u.Routes.WatchAutoLinks("", func(key string, has bool) { _ = s.Send(qd.AppendTracked(nil, key, has), true, nil) })

@@ -4,13 +4,10 @@ import (
 	"errors"
 	"time"
 
-	"sluice/amqp"
 	"sluice/amqp/messaging"
-	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/wire"
-	"sluice/router/wire/qd"
 )
 
 // A client's messages wait until its new subscriptions are in force wherever the messages arrive (links/topic_fence.go).
@@ -20,17 +17,6 @@ import (
 // confirmTime is how long the interior router may go without answering any request while an answer is due. After that, new
 // requests do not wait for it. It is longer than the interior router waits for other routers.
 const confirmTime = 3 * time.Second
-
-func (u *Uplink) attachConfirm(core *transport.Session) error {
-	if !u.peer.Sluice {
-		return nil
-	}
-	u.confirm = links.NewControlSender(nil, links.ControlSenderOptions{QueueBytes: askQueue})
-	a := qd.Attach(amqp.RoleSender, "", wire.ConfirmTarget)
-	a.Source = nil
-	_, err := core.Attach(u.confirm, a)
-	return err
-}
 
 // confirmBeyond implements admission.Router.Confirm for an edge router, by asking the interior router on the uplink.
 func (s *Shared) confirmBeyond(to string, _ *links.Side, done func()) (waits bool) {

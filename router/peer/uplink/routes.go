@@ -203,7 +203,7 @@ func (a *asking) tell(name string, active bool) {
 // attachAsking attaches the link for questions. An interior router that does not want it can do without.
 func (u *Uplink) attachAsking(core *transport.Session) (err error) {
 	if u.peer.Sluice {
-		u.lookup, err = attachRequests(core, wire.LookupTarget, links.ControlEvents{
+		u.lookup, err = attachSender(core, wire.LookupTarget, askQueue, links.ControlEvents{
 			Answered: func(a *frames.Attach) { u.beginLookups(core, slices.Contains(a.OfferedCapabilities, wire.CapManage)) },
 			Ended:    func(transport.CloseCause) { u.asksNoMore() },
 		})
@@ -212,7 +212,7 @@ func (u *Uplink) attachAsking(core *transport.Session) (err error) {
 	if err = u.attachManagement(core); err != nil {
 		return err
 	}
-	u.lookup, err = attachRequests(core, qd.Lookup, u.requestEvents())
+	u.lookup, err = attachSender(core, qd.Lookup, askQueue, u.requestEvents())
 	return err
 }
 
@@ -247,12 +247,13 @@ func (u *Uplink) attachManagement(core *transport.Session) (err error) {
 	if _, err = core.Attach(replies, a); err != nil {
 		return err
 	}
-	u.manage, err = attachRequests(core, address.Management, u.requestEvents())
+	u.manage, err = attachSender(core, address.Management, askQueue, u.requestEvents())
 	return err
 }
 
-func attachRequests(core *transport.Session, target string, events links.ControlEvents) (*links.ControlSender, error) {
-	s := links.NewControlSender(nil, links.ControlSenderOptions{QueueBytes: askQueue, ControlEvents: events})
+// attachSender attaches a link on which this router sends to a service of the interior router.
+func attachSender(core *transport.Session, target string, queueBytes int64, events links.ControlEvents) (*links.ControlSender, error) {
+	s := links.NewControlSender(nil, links.ControlSenderOptions{QueueBytes: queueBytes, ControlEvents: events})
 	a := qd.Attach(amqp.RoleSender, "", target)
 	a.Source = nil
 	_, err := core.Attach(s, a)

@@ -89,11 +89,7 @@ func (f *feedNear) HandlePost(p *transport.Post) {
 		r.request.Answer(f.sender, r.reply, nil)
 	case p.Kind == postEnded:
 		near.state = ended
-		err := r.far.err
-		if err == nil {
-			err = amqp.Errorf(amqp.CondDetachForced, "the next router or broker detached the link, and gave no reason")
-		}
-		r.request.Answer(nil, nil, err)
+		r.answerEnded()
 	}
 }
 

@@ -369,12 +369,6 @@ func (r *Receiver) retire() {
 	*c = links.Counters{}
 }
 
-// Session is the session that the link is attached to.
-func (r *Receiver) Session() *transport.Session { return r.ep.Session() }
-
-// Conn is the connection that the link is on.
-func (r *Receiver) Conn() *transport.Conn { return r.conn }
-
 // Unsettled is the number of deliveries that are not settled.
 func (r *Receiver) Unsettled() int64 { return r.unsettled }
 

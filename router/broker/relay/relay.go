@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"sync/atomic"
 
 	"sluice/amqp"
@@ -317,6 +318,12 @@ func (e *end) Bind(ep *transport.Endpoint) { e.ep = ep }
 // Endpoint is the session's part of the link.
 func (e *end) Endpoint() *transport.Endpoint { return e.ep }
 
+// Session is the session that the link is attached to.
+func (e *end) Session() *transport.Session { return e.ep.Session() }
+
+// Conn is the connection that the link is on.
+func (e *end) Conn() *transport.Conn { return e.conn }
+
 // Info is what management shows of the link.
 func (e *end) Info() Info { return e.relay.request.Info }
 
@@ -388,7 +395,7 @@ func (e *end) leave(closed bool) {
 	}
 	e.state = ended
 	e.closed, e.err = closed, e.cause.Err
-	if e.err != nil && e.err.Condition == CondLost && !e.Far() { // another router has said so
+	if hasCondition(e.err, CondLost) && !e.Far() { // another router has said so
 		e.err = nil
 	}
 	if e.other.conn == nil { // the far end has not been placed
@@ -422,15 +429,16 @@ func (e *end) follow() {
 	}
 	was := e.state
 	e.state = ended
-	closed, err := e.other.closed, e.other.err
 	if was == waiting && !e.Far() {
-		if err == nil {
-			err = amqp.Errorf(amqp.CondDetachForced, "the next router or broker detached the link, and gave no reason")
-		}
-		e.relay.request.Answer(nil, nil, err)
+		e.relay.answerEnded()
 		return
 	}
-	e.detach(closed, err)
+	e.detach(e.other.closed, e.other.err)
+}
+
+// answerEnded calls Request.Answer with the reason why the far end has ended.
+func (r *Relay) answerEnded() {
+	r.request.Answer(nil, nil, cmp.Or(r.far.err, amqp.Errorf(amqp.CondDetachForced, "the next router or broker detached the link, and gave no reason")))
 }
 
 // A frame is a transfer frame on its way from the Receiver to the Sender. What the transfer

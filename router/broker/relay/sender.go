@@ -379,11 +379,5 @@ func (s *Sender) Gone(closed bool) {
 // Undelivered is the number of frames that wait to be sent.
 func (s *Sender) Undelivered() int64 { return int64(len(s.taken) - s.next) }
 
-// Session is the session that the link is attached to.
-func (s *Sender) Session() *transport.Session { return s.ep.Session() }
-
-// Conn is the connection that the link is on.
-func (s *Sender) Conn() *transport.Conn { return s.conn }
-
 // Outgoing is the number of bytes that wait in the relay, with what frames count besides.
 func (s *Sender) Outgoing() int64 { return s.relay.bytes.Used() }

@@ -59,11 +59,8 @@ func (s *Sender) Status() links.Status {
 // Stop implements links.Link.
 func (s *Sender) Stop() {}
 
-// Arriving implements links.Link.
-func (s *Sender) Arriving() links.Arriving { return links.Arriving{} }
-
 // Arriving implements links.Link. Every message goes to the other half of the link.
-func (r *Receiver) Arriving() links.Arriving { return links.Arriving{} }
+func (*end) Arriving() links.Arriving { return links.Arriving{} }
 
 // Since is when the delivery arrived. See links.OutstandingOf.
 func (d *received) Since() int64 { return d.arrived }

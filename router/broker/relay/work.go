@@ -66,8 +66,7 @@ func (r *Receiver) changesTransaction(p *posting, s messaging.DeliveryState) boo
 	if s.Kind != messaging.StateTransactional || r.Far() {
 		return false
 	}
-	id, _, err := transaction.ParseState(s)
-	return err != nil || p == nil || id != p.txn.id
+	return p == nil || !names(s, p.txn)
 }
 
 // postings is the state that a far Sender keeps about the transactional messages that it has written.

@@ -81,11 +81,8 @@ func (t *Table) Watch(notify func(key string, has bool)) (cancel func()) {
 		return true
 	})
 	notify(wire.KeyInbound, true)
-	if t.watchers == nil {
-		t.watchers = make(map[*watcher]struct{})
-	}
 	w := &watcher{notify}
-	t.watchers[w] = struct{}{}
+	put(&t.watchers, w, struct{}{})
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()

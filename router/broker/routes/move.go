@@ -60,7 +60,7 @@ func (t *Table) coordinators(from *transport.Conn) (list []destination) {
 	}
 	for _, o := range slices.Concat(p.here, p.there) {
 		o.via = t.way(o, from)
-		if o.via != nil && (o.access == nil || o.access.Authorize(false, coordinator) == nil) {
+		if o.via != nil && o.authorize(In, coordinator) == nil {
 			list = append(list, o)
 		}
 	}

@@ -136,7 +136,7 @@ func (s *search) next() {
 		attach.DesiredCapabilities = append(slices.Clip(attach.DesiredCapabilities), searchAt)
 	}
 	a.Attach, a.Answer = &attach, s.answered
-	a.LookupOnly = a.LookupOnly || (to.access != nil && to.access.Authorize(true, address.AnyTokens) != nil)
+	a.LookupOnly = a.LookupOnly || to.authorize(Out, address.AnyTokens) != nil
 	s.table.begin(s.client, a, Out, to.destination, to.hop(), "", to.pattern)
 }
 

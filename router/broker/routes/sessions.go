@@ -87,13 +87,7 @@ func (c *Client) sharedFor(a Attach, to destination) *relay.Shared {
 	if a.Target.Coordinator == nil && (s != nil || !paired(a.Attach)) {
 		return nil
 	}
-	kept := c.shared[:0]
-	for _, s := range c.shared {
-		if !s.from.Ended() && s.from != from {
-			kept = append(kept, s)
-		}
-	}
-	clear(c.shared[len(kept):])
+	kept := slices.DeleteFunc(c.shared, func(s sharing) bool { return s.from.Ended() || s.from == from })
 	made := new(relay.Shared)
 	c.shared = append(kept, sharing{from: from, to: made, at: to, pinned: to.early && !c.origin(a).IsJMS()})
 	return made

@@ -96,7 +96,7 @@ func (o *outbox) feed() {
 	if !ep.Attached() && o.left > 0 {
 		const why = "could not be forwarded"
 		o.fail(o.oldest(), why)
-		o.lose(slices.Concat(o.released, o.queue, slices.Collect(maps.Values(o.sent))), LostFailed, why)
+		o.lose(o.unfinished(), LostFailed, why)
 		o.holding.x.delivered = o.holding.x.delivered || len(o.sent) > 0
 		o.queue = nil
 		o.released = nil
@@ -225,14 +225,13 @@ func (o *outbox) fail(m *message, why string) {
 	}
 }
 
-// oldest returns the first message without an outcome. There must be one.
-func (o *outbox) oldest() *message {
-	all := slices.Concat(o.released, o.queue)
-	for _, m := range o.sent {
-		all = append(all, m)
-	}
-	return slices.MinFunc(all, byNumber)
+// unfinished returns the messages without an outcome.
+func (o *outbox) unfinished() []*message {
+	return slices.AppendSeq(slices.Concat(o.released, o.queue), maps.Values(o.sent))
 }
+
+// oldest returns the first message without an outcome. There must be one.
+func (o *outbox) oldest() *message { return slices.MinFunc(o.unfinished(), byNumber) }
 
 // address returns the address that m is sent to.
 func (o *outbox) address(m *message) string {

@@ -81,7 +81,7 @@ func (x *Transaction) Overdue() bool { return x.pending.overdue }
 // Withdraw is called when the transaction is going to be rolled back. If messages are pending, it fails the transaction, so
 // that they need not be sent. X may be nil.
 func (x *Transaction) Withdraw() {
-	if x != nil && x.pending.count > 0 {
+	if x.Pending() {
 		x.Fail("the client has ended it")
 	}
 }

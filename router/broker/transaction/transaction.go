@@ -125,9 +125,7 @@ func (x *Transaction) completeNext(done func(*amqp.Error)) {
 	w := x.work[0]
 	x.work = x.work[1:]
 	w.Commit(func(reason string) {
-		if x.reason == "" {
-			x.reason = reason
-		}
+		x.reason = cmp.Or(x.reason, reason)
 		if reason != "" && x.id.Local() {
 			x.undo()
 		}

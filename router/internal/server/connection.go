@@ -244,8 +244,8 @@ func (s *Server) serveOutgoing(ctx context.Context, cn *connector, c *connection
 // idTaken reports whether a peer has closed a connection because it already has another connection with the same
 // container-id. ActiveMQ does so (§2.7.1 says nothing of it).
 func idTaken(err error) bool {
-	var e *amqp.Error
-	if !errors.As(err, &e) || e.Condition != amqp.CondInvalidField || e.Info == nil {
+	e, ok := errors.AsType[*amqp.Error](err)
+	if !ok || e.Condition != amqp.CondInvalidField || e.Info == nil {
 		return false
 	}
 	d := encoding.NewDecoder(e.Info)

@@ -181,8 +181,7 @@ func (l *listener) webSocket(ctx context.Context, w http.ResponseWriter, r *http
 	c, err := websocket.Accept(w, r, websocket.Options{Origins: l.cfg.WebSocketOrigins})
 	if err != nil {
 		e := l.Log.Debug()
-		var origin *websocket.OriginError
-		if errors.As(err, &origin) {
+		if _, is := errors.AsType[*websocket.OriginError](err); is {
 			log := l.Log.Sample(l.Throttle("WebSocket refused"))
 			e = log.Warn()
 			l.recordSocket(r.RemoteAddr, "WebSocket", err.Error())

@@ -265,11 +265,9 @@ const loopbackCapacity = 1 << 20
 // Open implements transaction.Addresses.
 func (t *transactions) Open(link links.Info) (*links.Receiver, *amqp.Error) {
 	c := t.client
-	if name := address.Parse(link.Address, c.router.Identity); name.Class == address.Mobile && c.router.Table.Changes().AnyPaused() {
-		if cancel := c.router.Table.Changes().Await(name.Text, func(bool) {}); cancel != nil {
-			cancel()
-			return nil, amqp.Errorf(amqp.CondIllegalState, "the settings of the address are being changed; try again")
-		}
+	name, changes := address.Parse(link.Address, c.router.Identity), c.router.Table.Changes()
+	if name.Class == address.Mobile && changes.AnyPaused() && changes.Paused(name.Text) {
+		return nil, amqp.Errorf(amqp.CondIllegalState, "the settings of the address are being changed; try again")
 	}
 	b := c.budgets
 	b.Capacity = loopbackCapacity

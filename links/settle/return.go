@@ -30,7 +30,8 @@ const (
 // A Return describes how one attempt to deliver a kept message has ended. It has only the facts that the link has seen.
 type Return struct {
 	Cause ReturnCause
-	// Refusal has the receiver's outcome, and what another router has reported with it. The outcome is borrowed.
+	// Refusal has the receiver's outcome. If the receiver is a router, it also says which workers have refused the message there.
+	// The outcome refers to the received frame, so it has to be cloned to be kept.
 	Refusal
 	SentAt      int64 // when the first transfer was written, by clock.Now; 0 if none was
 	FromRouter  bool  // the receiver is a router
@@ -47,7 +48,7 @@ type JobKind uint8
 
 // The kinds of job.
 const (
-	NotJob     JobKind = iota // the message is not at a work queue
+	NotJob     JobKind = iota // the message is no job
 	PlainJob                  // its retry rounds are counted at its first router
 	OrderedJob                // its rounds are counted at the router of the single active worker, where later jobs wait behind it
 )

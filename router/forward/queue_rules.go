@@ -131,8 +131,8 @@ func (a lockedAddress) retryPeriod(d *links.Delivery) time.Duration {
 	return a.rulesFor(d).RetryPeriod(rules.Failing{Unattended: d.Job().EndsWithRouter(), ForBroker: a.Ingress != a.Egress})
 }
 
-// endOf returns what becomes of d if it is never processed.
-func (a lockedAddress) endOf(d *links.Delivery) rules.End {
+// endIfUnprocessed returns what becomes of d if it is never processed.
+func (a lockedAddress) endIfUnprocessed(d *links.Delivery) rules.End {
 	return a.End(rules.Failure{OwnJob: d.Job().IsOwn(), Aborted: d.Aborted(), Looping: d.Moves() >= deadletter.MaxChain})
 }
 
@@ -140,5 +140,5 @@ func (a lockedAddress) endOf(d *links.Delivery) rules.End {
 func (s *Destination) WantsBack(d *links.Delivery) bool {
 	a := s.address.lock()
 	defer a.release()
-	return a.endOf(d) != rules.EndWithOutcome
+	return a.endIfUnprocessed(d) != rules.EndWithOutcome
 }

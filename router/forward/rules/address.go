@@ -48,7 +48,7 @@ type Subscription uint8
 const (
 	NoSubscription Subscription = iota
 	Unnamed                     // it has no name, and ends when its link detaches; also used for the address of a topic itself
-	Shared                      // it has a name, and is neither durable nor declared
+	Shared                      // it has a name, and is neither durable nor declared in the configuration
 	Durable                     // it has a name, and is durable or declared in the configuration
 )
 
@@ -72,5 +72,5 @@ func (a Address) KeepsJobs() bool { return a.WorkQueue || a.HasJobs }
 // it has sent, and lets those that it cannot send wait for the next receiver, for as long as their sender stays.
 func (a Address) Holds() bool { return a.Outlasts && !a.WorkQueue && !a.Diverts }
 
-// WaitsSelectively reports whether some messages of one queue may wait for a receiver while others may not.
-func (a Address) WaitsSelectively() bool { return !a.WorkQueue && (a.HasJobs || a.Outlasts) }
+// DecidesWaitPerMessage reports whether some messages of one queue may wait for a receiver while others may not.
+func (a Address) DecidesWaitPerMessage() bool { return !a.WorkQueue && (a.HasJobs || a.Outlasts) }

@@ -15,15 +15,15 @@ const (
 	Reconnects                // the router has made it reconnect
 )
 
-// A Backlog says which kind of messages wait for the return of an absent receiver.
-type Backlog uint8
+// A BacklogKind says which kind of messages wait for the return of an absent receiver.
+type BacklogKind uint8
 
 // The kinds of backlog.
 const (
-	NoBacklog     Backlog = iota
-	Dispensable           // a broker has them too, or subscribers have received them and their publisher must not wait
-	RouterBacklog         // another router still has them, and decides the outcomes of their senders
-	ClientBacklog         // they come from clients of this router
+	NoBacklog     BacklogKind = iota
+	Dispensable               // a broker has them too, or subscribers have received them and their publisher must not wait
+	RouterBacklog             // another router still has them, and decides the outcomes of their senders
+	ClientBacklog             // they come from clients of this router
 )
 
 // The times for which an address waits for the return of a receiver.
@@ -35,7 +35,7 @@ const (
 
 // PlaceholderTime returns for how long after the last receiver has left the address keeps messages waiting for its return. For
 // NoBacklog, it returns for how long an empty address expects the receiver. The caller passes Gone if the address cannot wait now.
-func (s *Settings) PlaceholderTime(why Absence, backlog Backlog) time.Duration {
+func (s *Settings) PlaceholderTime(why Absence, backlog BacklogKind) time.Duration {
 	switch {
 	case s.WorkQueue && backlog == ClientBacklog:
 		return Forever

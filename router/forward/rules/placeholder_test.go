@@ -6,7 +6,7 @@ import (
 )
 
 func TestPlaceholderTime(t *testing.T) {
-	type row = [ClientBacklog + 1]time.Duration // by Backlog
+	type row = [ClientBacklog + 1]time.Duration // by BacklogKind
 	const s, m = time.Second, time.Minute
 	var (
 		queue  = Settings{WorkQueue: true}
@@ -28,7 +28,7 @@ func TestPlaceholderTime(t *testing.T) {
 	} {
 		for _, why := range c.absences {
 			for backlog, want := range c.want {
-				if got := c.PlaceholderTime(why, Backlog(backlog)); got != want {
+				if got := c.PlaceholderTime(why, BacklogKind(backlog)); got != want {
 					t.Errorf("%+v, absence %d, backlog %d: got %v, want %v", c.Settings, why, backlog, got, want)
 				}
 			}

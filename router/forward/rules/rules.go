@@ -33,7 +33,8 @@ type Rules struct {
 	From Origin
 }
 
-// IsJob reports whether the messages are jobs.
+// IsJob reports whether the message is a job, which waits for a receiver and is retried. Messages at a work queue and dead letters are
+// jobs. A broker's message is one only if this router has accepted it, because otherwise the broker retries it.
 func (r Rules) IsJob() bool {
 	return (r.WorkQueue || r.From.DeadLetter) && (r.From.Peer != Broker || r.From.Accepted)
 }

@@ -112,15 +112,15 @@ func TestAddressProperties(t *testing.T) {
 		holds func(Address) bool
 		at    []string
 	}{
-		"AwaitsWorkers":    {Address.AwaitsWorkers, queues},
-		"RetriesRefusals":  {Address.RetriesRefusals, queues},
-		"RetriesLosses":    {Address.RetriesLosses, append([]string{"redelivering"}, queues...)},
-		"RestoresOrder":    {Address.RestoresOrder, append([]string{"ordinary", "fallback", "redelivering"}, queues...)},
-		"OrdersJobs":       {Address.OrdersJobs, []string{"single", "grouped"}},
-		"AcceptsOnArrival": {Address.AcceptsOnArrival, []string{"accepting"}},
-		"KeepsJobs":        {Address.KeepsJobs, append([]string{"former"}, queues...)},
-		"Holds":            {Address.Holds, []string{"ordinary", "redelivering"}},
-		"WaitsSelectively": {Address.WaitsSelectively, []string{"ordinary", "fallback", "redelivering", "former"}},
+		"AwaitsWorkers":         {Address.AwaitsWorkers, queues},
+		"RetriesRefusals":       {Address.RetriesRefusals, queues},
+		"RetriesLosses":         {Address.RetriesLosses, append([]string{"redelivering"}, queues...)},
+		"RestoresOrder":         {Address.RestoresOrder, append([]string{"ordinary", "fallback", "redelivering"}, queues...)},
+		"OrdersJobs":            {Address.OrdersJobs, []string{"single", "grouped"}},
+		"AcceptsOnArrival":      {Address.AcceptsOnArrival, []string{"accepting"}},
+		"KeepsJobs":             {Address.KeepsJobs, append([]string{"former"}, queues...)},
+		"Holds":                 {Address.Holds, []string{"ordinary", "redelivering"}},
+		"DecidesWaitPerMessage": {Address.DecidesWaitPerMessage, []string{"ordinary", "fallback", "redelivering", "former"}},
 	} {
 		want := make(map[string]bool)
 		for _, kind := range property.at {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"sluice/amqp"
-	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
@@ -47,11 +46,10 @@ type branch struct {
 
 // A branchLink is written under the lock of its connection, and read by the goroutine of the tap.
 type branchLink struct {
-	session   *transport.Session
-	records   []links.ControlMessage // guarded by the lock of the connection
-	arrived   atomic.Bool            // there may be records
-	supported atomic.Bool
-	ended     atomic.Pointer[transport.CloseCause]
+	session *transport.Session
+	records []links.ControlMessage // guarded by the lock of the connection
+	arrived atomic.Bool            // there may be records
+	ended   atomic.Pointer[transport.CloseCause]
 }
 
 // grow attaches the tap to the neighbours that have no link and are due to be asked, and forgets the neighbours that have
@@ -107,10 +105,7 @@ func (b *branch) attach(p *Peer, q request, now int64) {
 			l.records = append(l.records, m)
 			l.arrived.Store(true)
 		},
-		ControlEvents: links.ControlEvents{
-			Answered: func(a *frames.Attach) { l.supported.Store(slices.Contains(a.OfferedCapabilities, Capability)) },
-			Ended:    func(why transport.CloseCause) { l.ended.Store(&why) },
-		},
+		ControlEvents: links.ControlEvents{Ended: func(why transport.CloseCause) { l.ended.Store(&why) }},
 	})
 	var err error
 	if l.session, err = b.conn.Begin(); err == nil {
@@ -222,15 +217,11 @@ func (b *branch) note(s status) {
 
 // ended handles the end of the branch's link, and decides when the neighbour is asked again.
 func (b *branch) ended(why *transport.CloseCause, now int64) {
-	supported := b.link.supported.Load()
 	b.detach()
 	b.statuses = nil
 	b.retryAt = now + int64(retryDuplicate)
 	switch err := why.Err; {
 	case err == nil || !why.Remote || err.Condition == errDuplicate.Condition || err.Condition == amqp.CondConnectionForced:
-	case !supported:
-		b.set(unsupported, "it is too old for taps, and does not pass them on; upgrade it")
-		b.retryAt = math.MaxInt64
 	default:
 		b.note(status{Router: b.id, State: refused, Reason: err.Description})
 		b.retryAt = now + int64(retryRefused)

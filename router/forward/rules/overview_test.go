@@ -15,6 +15,7 @@ var update = flag.Bool("update", false, "rewrite testdata/rules.txt")
 
 const overviewHeading = `What each kind of address does with a complete, unsettled message on a link with a target, for an ordinary receiver.
 It leaves out the short waits for a receiver that is expected back, and the keeping of messages that the next router may return.
+A client normally gets no new credit while there is no receiver. A shared subscription without workers accepts on arrival.
 "go test ./router/forward/rules -update" writes this file.
 
 `

@@ -219,10 +219,41 @@ func sectionEnd(b []byte, s Section, p int) (int, error) {
 // PropertiesTo returns the field to of a properties section, borrowed; ok is false when it is absent. The fields behind it
 // are not looked at.
 func PropertiesTo(section []byte) (to []byte, ok bool, err error) {
-	if to, ok, sure := fastTo(section); sure {
+	if to, _, ok, sure := fastTo(section); sure {
 		return to, ok, nil
 	}
 	return slowTo(section)
+}
+
+// PropertiesRoute returns the field to of a properties section like PropertiesTo, and whether the section has a reply-to that is
+// not empty. A malformed reply-to is no error.
+func PropertiesRoute(section []byte) (to []byte, hasReplyTo bool, err error) {
+	to, rest, _, sure := fastTo(section)
+	if !sure {
+		to, _, err = slowTo(section)
+		replyTo, _ := PropertiesReplyTo(section)
+		return to, replyTo != "", err
+	}
+	return to, namesReplyTo(rest), nil
+}
+
+// namesReplyTo reports whether the second of these fields, which begin with the subject, is a string that is not empty.
+func namesReplyTo(fields []byte) bool {
+	if len(fields) < 2 {
+		return false
+	}
+	at := 1
+	if fields[0] != 0x40 {
+		at = encoding.ValueEnd(fields, 0, len(fields))
+	}
+	const str8, str32 = 0xa1, 0xb1
+	switch {
+	case at <= 0 || at+1 >= len(fields):
+		return false
+	case fields[at] == str32:
+		return at+5 <= len(fields) && binary.BigEndian.Uint32(fields[at+1:]) > 0
+	}
+	return fields[at] == str8 && fields[at+1] > 0
 }
 
 // PropertiesUserID returns the user-id of an encoded properties section, which is borrowed; empty if
@@ -302,10 +333,10 @@ func slowTo(section []byte) (to []byte, ok bool, err error) {
 }
 
 // fastTo is PropertiesTo for the encodings that are in use, since anonymous senders make a router ask for each message.
-// sure is false when something is unusual or wrong, which slowTo then finds out.
-func fastTo(b []byte) (to []byte, ok, sure bool) {
+// sure is false when something is unusual or wrong, which slowTo then finds out. rest has the fields behind to.
+func fastTo(b []byte) (to, rest []byte, ok, sure bool) {
 	if len(b) < 6 || b[0] != 0x00 || b[1] != 0x53 || b[2] != encoding.DescProperties {
-		return nil, false, false
+		return nil, nil, false, false
 	}
 	var count int
 	switch {
@@ -314,19 +345,19 @@ func fastTo(b []byte) (to []byte, ok, sure bool) {
 	case b[3] == 0xd0 && len(b) >= 12:
 		size := binary.BigEndian.Uint32(b[4:])
 		if size < 4 || uint64(size) > uint64(len(b)-8) || binary.BigEndian.Uint32(b[8:]) > propertiesFields {
-			return nil, false, false
+			return nil, nil, false, false
 		}
 		count, b = int(b[11]), b[12:8+size]
 	default:
-		return nil, false, false
+		return nil, nil, false, false
 	}
 	if count < 3 || count > propertiesFields || count > len(b) {
-		return nil, false, false
+		return nil, nil, false, false
 	}
 	// message-id and user-id: of any length up to 255, of any of their types.
 	for range 2 {
 		if len(b) < 2 {
-			return nil, false, false
+			return nil, nil, false, false
 		}
 		n := 0
 		switch b[0] {
@@ -342,16 +373,16 @@ func fastTo(b []byte) (to []byte, ok, sure bool) {
 			n = 2 + int(b[1])
 		}
 		if n == 0 || n >= len(b) {
-			return nil, false, false
+			return nil, nil, false, false
 		}
 		b = b[n:]
 	}
 	switch {
 	case b[0] == 0x40:
-		return nil, false, true
+		return nil, nil, false, true
 	case b[0] == 0xa1 && len(b) >= 2 && int(b[1]) <= len(b)-2:
 		to = b[2 : 2+int(b[1]) : 2+int(b[1])]
-		return to, true, utf8.Valid(to)
+		return to, b[2+len(to):], true, utf8.Valid(to)
 	}
-	return nil, false, false
+	return nil, nil, false, false
 }

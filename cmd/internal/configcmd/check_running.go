@@ -66,7 +66,7 @@ func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (
 // adoptOmissions makes running omit an attribute where cfg does, if running has the default of Qpid Dispatch.
 // That router reports the value whether or not its file names it, and treats both alike.
 func adoptOmissions(running, cfg *config.Config) {
-	inCommon(running.Addresses, cfg.Addresses, func(a *config.Address) string { return a.Match.String() }, func(old, now *config.Address) {
+	inCommon(running.Addresses, cfg.Addresses, (*config.Address).Key, func(old, now *config.Address) {
 		old.DistributionOmitted = old.Distribution == config.Balanced && now.DistributionOmitted
 		old.StreamAll = old.WholeBytes == 0 && now.StreamAll
 	})

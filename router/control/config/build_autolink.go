@@ -52,10 +52,26 @@ func (a *AutoLink) Subscription() string {
 	return ""
 }
 
+// autoLinkShare is the name of the subscriptions that OwnSubscription returns.
+const autoLinkShare = "$autolink"
+
+// OwnSubscription returns the shared subscription from which an out auto-link receives if its address is a topic. The subscription keeps
+// the events while the broker is away. The result is false for an auto-link that can have none.
+//
+// A listener may have several brokers, each of which gets every event. The argument peer is then the container-id of one of them.
+func (a *AutoLink) OwnSubscription(self address.Identity, peer string) (subscription.Spec, bool) {
+	topic := a.Serves(self).Text
+	s := subscription.Spec{Address: topic, Share: autoLinkShare, Container: self.ID + " " + a.Connection + a.ContainerID + " " + a.At() + " " + peer}
+	isPlain := !a.In && !a.Fallback && a.Phase == 0 && a.Subscription() == "" && !subscription.IsPattern(topic)
+	return s, isPlain && subscription.ValidClientID(s.Container) && s.Validate() == nil
+}
+
 // TakesFrom reports whether the auto-link sends the messages of the address with this key to its container.
 func (a *AutoLink) TakesFrom(key string, self address.Identity) bool {
 	if s, hidden := subscription.ParseKey(key); hidden {
-		return !a.In && a.Subscription() == s.Public()
+		own, has := a.OwnSubscription(self, "")
+		isOwn := has && s.Public() == own.Public() && strings.HasPrefix(s.Container, own.Container)
+		return isOwn || (!a.In && a.Subscription() == s.Public())
 	}
 	return !a.In && a.Serves(self).Key() == key
 }
@@ -107,18 +123,23 @@ func (b *builder) checkWorker(e *entity, a *AutoLink) {
 	}
 }
 
-// checkWorkersDeclared reports each auto-link for a subscription that no section declares.
+// checkWorkersDeclared reports each auto-link for a subscription that no section declares, or that several do.
 func (b *builder) checkWorkersDeclared() {
-	declared := make(map[string]bool)
+	declared := make(map[string]int)
 	for i := range b.config.Addresses {
 		if s, is := subscription.ParsePublic(address.Trim(b.config.Addresses[i].Pattern)); is {
-			declared[s.Public()] = true
+			declared[s.Public()]++
 		}
 	}
 	for i := range b.config.AutoLinks {
 		l := &b.config.AutoLinks[i]
-		if name := l.Subscription(); name != "" && !l.In && !declared[name] {
+		switch name := l.Subscription(); {
+		case name == "" || l.In:
+		case declared[name] == 0:
 			b.mistake(l.Pos, "the subscription of this autoLink is not declared; add an address section with pattern: %s", quoted(name))
+		case declared[name] > 1:
+			b.mistake(l.Pos, "%d sections declare subscriptions with the address of this autoLink, %s; give its subscription a name of its own",
+				declared[name], quoted(name))
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/router/address"
 	"sluice/router/control/schema"
 )
 
@@ -45,8 +44,8 @@ type builder struct {
 
 	fromPolicyDir []section
 
-	addressAt map[address.Pattern]int // index in config.Addresses
-	vhostAt   map[string]int          // index in config.Vhosts, by hostname and alias
+	addressAt map[string]int // index in config.Addresses, by Address.Key
+	vhostAt   map[string]int // index in config.Vhosts, by hostname and alias
 
 	noNames bool // names of hosts cannot be looked up, which has been reported
 }
@@ -68,7 +67,7 @@ func (b *builder) complete() bool {
 // add adds an entity to the Config.
 func (b *builder) add(e *entity) {
 	if b.addressAt == nil {
-		b.addressAt, b.vhostAt = map[address.Pattern]int{}, map[string]int{}
+		b.addressAt, b.vhostAt = map[string]int{}, map[string]int{}
 	}
 	section := e.schema.FileName()
 	if e.schema.Singleton {

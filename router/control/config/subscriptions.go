@@ -26,6 +26,18 @@ func (a *Address) namesSubscription() bool {
 	return is
 }
 
+// Key identifies the section among the address sections. Declarations that differ only in clientId or selector have different keys.
+func (a *Address) Key() string {
+	key := a.Match.String()
+	if a.ClientID != "" {
+		key += fmt.Sprintf(" with clientId %q", a.ClientID)
+	}
+	if a.Selector != "" {
+		key += fmt.Sprintf(" with selector %q", a.Selector)
+	}
+	return key
+}
+
 // Declaration returns the subscription that the section declares. It returns nil for any other section, and with it an error if
 // the section is a declaration that is not valid.
 func (a *Address) Declaration() (*Declaration, error) {

@@ -47,7 +47,7 @@ var entityTypes = []entityType{
 	typeOf("proxyProfile", (*builder).addProxyProfile, func(c *Config) []ProxyProfile { return c.ProxyProfiles }, func(p *ProxyProfile) string { return p.Name }),
 	typeOf("listener", (*builder).addListener, func(c *Config) []Listener { return c.Listeners }, (*Listener).Key),
 	typeOf("connector", (*builder).addConnector, func(c *Config) []Connector { return c.Connectors }, (*Connector).Key),
-	typeOf("address", (*builder).addAddress, func(c *Config) []Address { return c.Addresses }, func(a *Address) string { return a.Match.String() }),
+	typeOf("address", (*builder).addAddress, func(c *Config) []Address { return c.Addresses }, (*Address).Key),
 	typeOf("linkRoute", (*builder).addLinkRoute, func(c *Config) []LinkRoute { return c.LinkRoutes }, (*LinkRoute).Key),
 	typeOf("autoLink", (*builder).addAutoLink, func(c *Config) []AutoLink { return c.AutoLinks }, (*AutoLink).Key),
 	typeOf("exchange", (*builder).addExchange, func(c *Config) []Exchange { return c.Exchanges }, func(x *Exchange) string { return x.Name }),

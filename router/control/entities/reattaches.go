@@ -42,7 +42,7 @@ func reloadedAddresses(running, next *config.Config, effects []Effect) *config.C
 	after := &config.Config{Router: next.Router}
 	for _, from := range []*config.Config{running, next} {
 		for _, a := range from.Addresses {
-			if kept["address "+a.Match.String()] == (from == running) {
+			if kept["address "+a.Key()] == (from == running) {
 				after.Addresses = append(after.Addresses, a)
 			}
 		}

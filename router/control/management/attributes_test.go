@@ -125,7 +125,7 @@ func testAttribute(t *testing.T, section string, a *schema.Attribute) {
 
 	loaded := loadFile(t, section, given)
 	changes := config.Changes(loadFile(t, section, base), loaded)
-	isKey := slices.Contains([]string{"name", "prefix", "pattern", "hostname", "module"}, name)
+	isKey := slices.Contains([]string{"name", "prefix", "pattern", "hostname", "module", "selector", "clientId"}, name)
 	if replaced := isKey && len(changes) == 2; !replaced && (len(changes) != 1 || !slices.Contains(changes[0].Attributes, name)) {
 		t.Errorf("diff: %v", changes)
 	}

@@ -46,8 +46,8 @@ func New() *Store {
 	})
 	s.Addresses = Add(s, Type[config.Address]{
 		Section: "address", InPlace: true,
-		Key:    func(a *config.Address) string { return a.Match.String() },
-		Unique: func(a *config.Address) Ref { return Ref{"pattern", a.Match.String()} },
+		Key:    (*config.Address).Key,
+		Unique: func(a *config.Address) Ref { return Ref{"pattern", a.Key()} },
 	})
 	s.AutoLinks = Add(s, Type[config.AutoLink]{Section: "autoLink", Key: (*config.AutoLink).Key, SharedKeys: true, Renumber: true})
 	s.Exchanges = Add(s, Type[config.Exchange]{

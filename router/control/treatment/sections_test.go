@@ -98,7 +98,7 @@ func TestDriftOptions_WholeBytes(t *testing.T) {
 	for given, want := range map[int64]string{0: "", 1234: "wholeBytes=1234", 32 << 20: "wholeBytes=32Mi"} {
 		a := config.DefaultAddress()
 		a.WholeBytes = given
-		if got := driftOptions(&a); got != want {
+		if got := driftRule([]*config.Address{&a}).Options; got != want {
 			t.Errorf("WholeBytes %d gives %q, want %q", given, got, want)
 		}
 	}

@@ -34,6 +34,7 @@ func (d declaration) names() [2]string {
 // declare adds the subscription that a section declares, if any. The caller holds r.mu.
 func (r *Rules) declare(a *config.Address) {
 	if declared, _ := a.Declaration(); declared != nil {
+		r.siblings.add(a)
 		d := declaration{*declared, treatment(a)}
 		for _, name := range d.names() {
 			r.declared[name] = d

@@ -136,7 +136,7 @@ func (r *Receiver) tune() {
 func (r *Receiver) tuneCapacity(t *tuning, c *transport.Conn) {
 	base := int64(r.budgets.Capacity)
 	prepaid := int64(max(r.budgets.Capacity, r.budgets.MostCapacity))
-	open := r.open.Load() + r.newOpen
+	open := r.usedSlots() + int64(r.newOpen)
 	// On a link that carries many addresses from another router, credit is renewed when a message arrives, and each address
 	// has a window of its own.
 	if r.transit {
@@ -193,7 +193,7 @@ func (t *tuning) creditCycle(c *transport.Conn, base, local, linkBytes int64) (r
 func (r *Receiver) tuneBytes(t *tuning, c *transport.Conn) {
 	taken, waiting, bounds := r.arrivals(), r.bytes.Load()+r.newBytes, r.Session().LinkBounds(r.budgets.LinkBytes)
 	if t.fanOut { // multicast copies use memory until the outcome, and no session window bounds them
-		taken, waiting, bounds = taken-r.open.Load()-r.newOpen, 0, buffers.WindowBounds{Min: bounds.Min, Pool: bounds.Pool}
+		taken, waiting, bounds = taken-r.open.Load()-int64(r.newOpen), 0, buffers.WindowBounds{Min: bounds.Min, Pool: bounds.Pool}
 	}
 	t.pendingBytes += (taken - t.countedArrivals) * r.size.bytes
 	t.countedArrivals = taken

@@ -26,10 +26,10 @@ func (r *Receiver) unsettledLimit() int64 {
 
 // reachedUnsettledLimit returns the unsettled limit if that alone keeps the peer from sending, and otherwise 0.
 func (r *Receiver) reachedUnsettledLimit() int64 {
-	if r.transit || r.credit.Left() > 0 || r.bytes.Load() > 0 {
+	if r.transit || r.credit.Left() > 0 || r.usedBytes() > 0 {
 		return 0
 	}
-	if limit := r.unsettledLimit(); r.open.Load() >= limit {
+	if limit := r.unsettledLimit(); r.usedSlots() >= limit {
 		return limit
 	}
 	return 0

@@ -21,7 +21,9 @@ type binding struct {
 func (d *Delivery) bind(c *Copy, by *transport.Conn) {
 	switch {
 	case c.keep != settle.KeepNot:
-		d.Compact()
+		if d.needsCompacting(c.keep) {
+			d.Compact()
+		}
 		d.Content.Attach(2)
 		c.kept = d.Content.Size()
 		c.countKept(c.kept)

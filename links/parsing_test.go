@@ -91,7 +91,7 @@ func TestAddressIn(t *testing.T) {
 		rawProperties + "\x45":            "",
 		rawProperties + "\xc0\x04\x03@@A": "", // a boolean
 	} {
-		if got := addressIn([]byte(bare)); string(got) != want {
+		if got, _ := routeIn([]byte(bare)); string(got) != want {
 			t.Errorf("%q: got %q", bare, got)
 		}
 	}

@@ -41,7 +41,7 @@ func FuzzSharedEnvelope(f *testing.F) {
 			}
 			bare, varies, ok := d.alike(b)
 			if ok && !d.notes.hasTo {
-				d.to = addressIn(b[bare:])
+				d.to, _ = routeIn(b[bare:])
 			}
 			if !ok || len(d.to) == 0 {
 				continue

@@ -71,7 +71,7 @@ func (d *Delivery) unforwarded() bool { return d.address == nil && d.visited == 
 func (d *Delivery) treatedLike(e *Delivery) bool {
 	sameArrival := d.from == e.from && d.session == e.session && d.Arrived == e.Arrived && d.format == e.format
 	sameSettlement := d.presettled == e.presettled && d.returnsLeft == e.returnsLeft
-	sameRoute := d.Provenance == e.Provenance && d.booking == e.booking && bytes.Equal(d.to, e.to)
+	sameRoute := d.Provenance == e.Provenance && d.booking == e.booking && bytes.Equal(d.to, e.to) && d.FailsFast() == e.FailsFast()
 	return sameArrival && sameSettlement && sameRoute
 }
 

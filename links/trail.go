@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/hex"
+	"math"
 	"math/rand/v2"
 
 	"sluice/amqp/clock"
@@ -138,7 +139,7 @@ func (r *Receiver) turn() bool {
 		return false
 	}
 	if r.untraced == 0 {
-		r.untraced = 1 + rand.Uint64N(2*every-1)
+		r.untraced = 1 + rand.Uint32N(uint32(2*min(every, math.MaxInt32)-1))
 	}
 	r.untraced--
 	return r.untraced == 0

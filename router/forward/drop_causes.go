@@ -30,8 +30,7 @@ const (
 	causeUnsubscribed // a client or an operator has ended it
 	causeAbandoned    // its workers have not come back in time
 	causeDroppedLoose // the same for a loose subscription, which also ends when it is full
-	causeNotKept      // a loose subscription cannot keep the message
-	causeStopped      // a loose subscription has found no neighbour for it during a shutdown
+	causeNotKept      // a loose subscription has not accepted the message, and cannot keep it
 
 	causes // the number of causes
 )
@@ -72,6 +71,8 @@ const (
 	outcomeAborted                 // the reason for which this router has aborted the message, or none
 	outcomeOfAttempts              // the result of its retry rounds
 	outcomeAbandoned               // rejected, with the name of the subscription
+	outcomeNotKept                 // the same
+	outcomeUndecided               // the same
 	outcomeDisplaced               // rejected, with the advice to send it again
 	outcomeHiddenGroup             // rejected, with the limit on the size of the properties
 )
@@ -107,13 +108,12 @@ var dropRules = [causes]dropRule{
 	causeDisplaced:   failure(outcomeDisplaced, lossDisplaced),
 	causeHiddenGroup: failure(outcomeHiddenGroup, ""),
 
-	causeUndecided:    missedEvent(outcomeUndelivered, lossFilter, publisherExcused),
+	causeUndecided:    missedEvent(outcomeUndecided, lossFilter, publisherRejected),
 	causeNoWorker:     missedEvent(outcomeUndelivered, lossNoWorker, publisherExcused),
 	causeAbandoned:    missedEvent(outcomeAbandoned, lossAbandoned, publisherRejected),
 	causeUnsubscribed: missedEvent(outcomeUndelivered, lossUnsubscribed, publisherWaived),
 	causeDroppedLoose: missedEvent(outcomeUndelivered, lossDroppedLoose, publisherWaived),
-	causeNotKept:      missedEvent(outcomeUndelivered, lossNotKept, publisherWaived),
-	causeStopped:      missedEvent(outcomeUndelivered, lossShutdown, publisherWaived),
+	causeNotKept:      missedEvent(outcomeNotKept, lossNotKept, publisherRejected),
 }
 
 // failure returns the rule for a message that the router gives up.

@@ -53,11 +53,11 @@ func TestDropRules(t *testing.T) {
 
 		"publisher hears accepted": {
 			func(r *dropRule) bool { return r.publisher == publisherWaived },
-			[]cause{causeUnsubscribed, causeDroppedLoose, causeNotKept, causeStopped},
+			[]cause{causeUnsubscribed, causeDroppedLoose},
 		},
 		"publisher hears the drop's outcome": {
 			func(r *dropRule) bool { return r.publisher == publisherExcused },
-			[]cause{causeAborted, causeUndecided, causeNoWorker},
+			[]cause{causeAborted, causeNoWorker},
 		},
 		"hidden from the publisher and from the operator": {func(r *dropRule) bool { return r.publisher == publisherWaived && r.loss == "" }, nil},
 	} {

@@ -89,7 +89,7 @@ func (a lockedAddress) reviewOwnClaim(now int64) {
 	}
 	hasWorker := a.surveyQueues(c, add)
 	switch {
-	case !a.SingleActive:
+	case !a.IsSerial():
 		a.groups.surveyLeases(c.stopRank, add)
 		if len(a.dests.list) == 0 || c.own.Groups == 0 || c.line.count > 0 {
 			c.movedAt = now
@@ -99,7 +99,7 @@ func (a lockedAddress) reviewOwnClaim(now int64) {
 		c.movedAt, claim.Stalled = now, !hasWorker
 	}
 	// A stopping router keeps the lowest rank that it has claimed, since its worker's jobs may yet be taken back and handed over.
-	if a.SingleActive && (claim.Groups == 0 || claim.Stopping) && a.mayGetBacklogBack(c, now) {
+	if a.IsSerial() && (claim.Groups == 0 || claim.Stopping) && a.mayGetBacklogBack(c, now) {
 		if c.own.Groups != 0 {
 			add(precedence.All, c.own.Rank)
 		} else if a.hasOwnUnfinished() {
@@ -133,7 +133,7 @@ func (a lockedAddress) surveyQueues(c *claims, add func(precedence.Groups, int64
 			}
 			add(a.claimedGroups(d), rank)
 			hasWorker = hasWorker || (len(a.dests.list) > 0 && (q.isLine() || !a.dests.nowhere(q)))
-			if !c.isLine(q) && (a.SingleActive || q.isLine()) { // the other jobs are of the same group, and rank no lower
+			if !c.isLine(q) && (a.IsSerial() || q.isLine()) { // the other jobs are of the same group, and rank no lower
 				break
 			}
 		}

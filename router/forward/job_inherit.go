@@ -14,6 +14,7 @@ func (a lockedAddress) adopt(d *links.Delivery) {
 	if d.Job().AwaitsAdoption() {
 		d.Job().Adopt(knownName(a.Key), a.phase())
 		a.claimJobs(d.Job().Rank())
+		a.noteInherited(d)
 	}
 }
 

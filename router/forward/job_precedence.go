@@ -83,7 +83,7 @@ func (c *claims) rankOf(d *links.Delivery) int64 {
 
 // claimedGroups returns the groups that the unbound messages of d belong to.
 func (a lockedAddress) claimedGroups(d *links.Delivery) (groups precedence.Groups) {
-	if a.SingleActive {
+	if a.IsSerial() {
 		return precedence.All
 	}
 	for nth := range d.Remaining() {
@@ -120,7 +120,10 @@ func (a lockedAddress) claimsToAwait(now int64) []precedence.Claim {
 	if !a.keepsOrder() || (c != nil && c.waived) {
 		return nil
 	}
-	others := a.register().Others(a.Key)
+	others := a.register().Known(a.Key)
+	if a.SingleActive || a.Groups { // the events of an exclusive subscription have already waited at their topic (links.Startup)
+		others = a.register().Others(a.Key)
+	}
 	if c == nil && len(others) == 0 {
 		return nil
 	}

@@ -27,6 +27,8 @@ func (a lockedAddress) kind() rules.Address {
 	case a.topic == nil:
 	case n == nil:
 		k.Subscription = rules.Unnamed
+	case n.life.IsDeclared():
+		k.Subscription = rules.Declared
 	case n.life.IsDurable():
 		k.Subscription = rules.Durable
 	default:
@@ -79,7 +81,7 @@ func (a lockedAddress) keepBy(r *rules.Rules, dest *Destination, d *links.Delive
 		Transacted: dest.KeepsForRollback(d), Prefetches: dest.Prefetches(d), MayReturn: dest.leadsToRouter() && a.keepsForReturn(dest, d),
 	}
 	if r.Holds() && !m.Presettled { // otherwise these facts do not matter, and they are costly
-		m.Protectable = (dest.partner != nil || dest.NoticesDeparture()) && !d.Disowned() && isDirect(d)
+		m.Protectable = (dest.partner != nil || dest.NoticesDeparture()) && !d.Disowned() && a.isDirect(d)
 		m.SpareMemory = m.Protectable && dest.AffordsKeeping(d, a.HighBytes)
 	}
 	return r.Keep(m)
@@ -108,6 +110,7 @@ func (a lockedAddress) waitsWithoutReceiver(d *links.Delivery) bool {
 	r, link := a.rulesFor(d), a.remote.sourceOf(d.Provenance)
 	wait := r.Wait(rules.Unroutable{
 		Subscribed:   a.isSubscribed(),
+		Loose:        a.named().isLoose(),
 		Unwanted:     d.Audience == noReceivers,
 		Undecided:    d.Audience == undecided && a.SharedFilter() != nil,
 		AwaitsUplink: r.From.Event && a.awaitsUplinkLink(),
@@ -128,7 +131,7 @@ func (a lockedAddress) waitsWithoutReceiver(d *links.Delivery) bool {
 
 // retryPeriod returns for how long d is retried if it keeps failing.
 func (a lockedAddress) retryPeriod(d *links.Delivery) time.Duration {
-	return a.rulesFor(d).RetryPeriod(rules.Failing{Unattended: d.Job().EndsWithRouter(), ForBroker: a.Ingress != a.Egress})
+	return a.rulesFor(d).RetryPeriod(rules.Retried{Unattended: d.Job().IsUnattended(), ForBroker: a.Ingress != a.Egress})
 }
 
 // endIfUnprocessed returns what becomes of d if it is never processed.

@@ -45,6 +45,8 @@ type batchRouter struct {
 
 	publication
 	published publishedBatch // messages for subscriptions that are not in addressBatches yet
+	// uncountedBytes estimates the memory that the fan-outs of the collected deliveries will take (topic_publish_memory.go).
+	uncountedBytes int64
 }
 
 // An origin is the target of an incoming link: an Address, or the anonymous terminus.
@@ -201,6 +203,7 @@ func (p *batchRouter) batchFor(a *Address) *addressBatch {
 // flush enqueues all collected deliveries at their addresses.
 func (p *batchRouter) flush() {
 	p.flushPublishedBatch()
+	p.uncountedBytes = 0
 	if len(p.addressBatches) == 0 {
 		return
 	}

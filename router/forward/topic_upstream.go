@@ -36,6 +36,8 @@ func (p *batchRouter) publishUpstream(a *Address, x *upstreamFeed, batch []*link
 			topic = d.Topic()
 		}
 		p.matchSharedIf(x.Topics, x.spec.Tenant+topic, x.represents)
+		p.noteOmissions(x.Topics)
+		d.MarkKeptByEdge()
 		if d.Upload().Active() {
 			x.setStallTimeout(d.Upload(), p.name)
 		}
@@ -50,13 +52,13 @@ func (p *batchRouter) publishUpstream(a *Address, x *upstreamFeed, batch []*link
 // represents reports whether the upstream subscription stands for the named subscriptions of g.
 func (x *upstreamFeed) represents(g *group) bool {
 	up, ok := g.spec.Upstream(x.spec.Tenant)
-	return ok && up == x.spec
+	return (ok && up == x.spec) || x.spec.IsOverflow()
 }
 
 // publishHandedOver publishes a job that the edge router hands over. That router takes every outcome but accepted for a refusal.
 // Each subscription gets a branch at once, because it cannot accept a share.
 func (p *batchRouter) publishHandedOver(d *links.Delivery) {
-	if len(p.plain)+len(p.filtered) == 0 {
+	if len(p.plain)+len(p.filtered) == 0 || p.omitting != nil {
 		p.r.Drop(d, messaging.Released)
 		return
 	}

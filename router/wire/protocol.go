@@ -32,14 +32,23 @@ const (
 	oldestProtocol uint32 = 1
 )
 
+// protocolOf returns the Protocol of a peer, or 0 if it sends none.
+func protocolOf(open *frames.Open) uint32 {
+	value, _ := encoding.Lookup(open.Properties, string(PropProtocol))
+	protocol, err := value.Uint()
+	if err != nil {
+		return 0
+	}
+	return protocol
+}
+
+// TakesOverflow reports whether an interior router makes the jobs of the subscriptions that its edge router has no room to learn.
+func TakesOverflow(open *frames.Open) bool { return protocolOf(open) >= 2 }
+
 // CheckRelease returns the error with which to refuse a sluice router that is older than the previous release, and nil for any
 // other peer. Both operators read the error, so it names both routers; self is the ID of this one.
 func CheckRelease(open *frames.Open, self string) *amqp.Error {
-	if !IsSluice(open) {
-		return nil
-	}
-	value, _ := encoding.Lookup(open.Properties, string(PropProtocol))
-	if protocol, err := value.Uint(); err == nil && protocol >= oldestProtocol {
+	if !IsSluice(open) || protocolOf(open) >= oldestProtocol {
 		return nil
 	}
 	return amqp.Errorf(amqp.CondPreconditionFailed, "router %.64q is older than sluice %s, and cannot work with router %.64q; upgrade it to %s first",

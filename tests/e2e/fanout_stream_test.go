@@ -450,6 +450,8 @@ func TestFanOut_PendingBranchesTakeAWholeMessage(t *testing.T) {
 			o := topicOptions
 			o.Limits = config.Default("test").Listeners[0].Limits
 			o.Limits.MaxSessions, o.Limits.IdleTimeout = 64, 0 // 26 stream links
+			o.Addresses = slices.Clone(o.Addresses)
+			o.Addresses[0].WholeBytes = 4 << 20
 			m := bubble.NewMesh(t, o, "A", "B").Line()
 			n := &filterNet{m, t, m.Router("A"), m.Router("B")}
 			receivers := n.subscribeMany(30, true)

@@ -260,8 +260,8 @@ func TestTopic_UndecidedMessagesAreFilteredForNewWorker(t *testing.T) {
 		n.Soon()
 		far.AddCredit(2)
 		wait(5)
-		near.want(t, "the new worker", 101)
-		far.want(t, "the old worker", 1)
+		near.want(t, "the new worker", 101, 1) // the first has come back from the old worker's router
+		far.want(t, "the old worker")
 		far.AddCredit(1)
 		wait(1)
 		n.wantOutcomes(out, 103, 0)
@@ -281,8 +281,10 @@ func TestTopic_CostlySharedFilterEndsItsReceivers(t *testing.T) {
 			n.Soon()
 			n.check(out.Send(withID(0, 10, strings.Repeat("a", 50_000)), false))
 			wait(3)
-			if r := out.Result(); r.Accepted > 0 || r.Released+r.Modified != i+1 || lostMessages(line...) != i+1 {
-				t.Errorf("outcomes %+v, and %d count as lost", r, lostMessages(line...))
+			// The second message is released if its subscription ends before the publisher's router has evaluated the filter.
+			lost := int(line[0].Inside().Shared.Table.Topics.TotalLost())
+			if r := out.Result(); r.Rejected == 0 || r.Rejected+r.Released != i+1 || lost != i+1 {
+				t.Errorf("outcomes %+v, and %d count as lost", r, lost)
 			}
 			for _, w := range workers {
 				w.want(t, "the worker")

@@ -178,7 +178,7 @@ func TestReconfigure_AutoLinkDoesNotReturn(t *testing.T) {
 		out := newAnonymousSender(m.at("A"))
 		m.reload(config.Address{Prefix: "q", Distribution: config.Closest})
 		out.Write(With(Transfer(0, 0), out.message("q")))
-		wait(12)
+		wait(12 + 60) // the message is also held for the next receiver
 		out.Until("nobody receives", "disposition first=0 settled state=released")
 	})(t)
 }

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"sluice/amqp"
@@ -30,7 +31,10 @@ type batchTrial struct {
 	released []bool
 	rejected []bool
 	outcomes []string
+	hasNamed bool // the publisher waits for a named subscription, and so hears no live subscriber's rejection
 }
+
+func isNamed(source string) bool { return strings.HasPrefix(source, "$share/") }
 
 // step has a worker take its messages and answer some of them.
 func (b *batchTrial) step(w *batchWorker) {
@@ -51,7 +55,8 @@ func (b *batchTrial) step(w *batchWorker) {
 		state, settled := messaging.Accepted, true
 		switch k := b.random.IntN(12); {
 		case k == 0:
-			state, b.rejected[event] = messaging.Rejected(nil), true
+			state = messaging.Rejected(nil)
+			b.rejected[event] = b.rejected[event] || isNamed(w.source) || !b.hasNamed
 		case k == 1 && !b.released[event]:
 			state, b.released[event] = messaging.Released, true
 		case k == 2:
@@ -98,7 +103,7 @@ func TestRuns_JobsOfABatchHaveTheirOwnOutcomes(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			ways(t, topicOptions, func(n *network, from, to *bubble.Router) {
 				b := &batchTrial{
-					network: n, random: rand.New(rand.NewPCG(uint64(seed), 0)),
+					network: n, random: rand.New(rand.NewPCG(uint64(seed), 0)), hasNamed: slices.ContainsFunc(c.sources, isNamed),
 					released: make([]bool, events), rejected: make([]bool, events), outcomes: make([]string, events),
 				}
 				for i, source := range append([]string{c.sources[0]}, c.sources...) {

@@ -156,18 +156,20 @@ func TestDurable_IsLiveIfNotKept(t *testing.T) {
 	})
 }
 
-// A worker that closes its link while another is attached must not end the subscription when that one disconnects.
+// A worker that closes its link while another is attached must not close the subscription when that one disconnects.
 func TestDurable_CloseBesideAnotherWorker(t *testing.T) {
 	onTopicPaths(t, topicOptions, func(p topicPath) {
 		out := publishOn(p.near.Connect("out"), "t/a")
-		closing, other := subscribeDurably(p.far, "t/a"), subscribeDurably(p.far, "t/a")
+		const source = "$share/s/t/a"
+		closing, other := subscribeDurably(p.far, source), subscribeDurably(p.far, source)
 		closing.Write(Detach(0, true))
 		wait(1)
 		other.Drop()
 		wait(1)
 		out.send(false, &messaging.Message{})
 		wait(10)
-		subscribeDurably(p.far, "t/a").Until("", "transfer delivery-id=0")
+		wantFrames(out.Peer, "disposition", 0)
+		subscribeDurably(p.far, source).Until("", "transfer delivery-id=0")
 	})
 }
 

@@ -548,14 +548,20 @@ func TestTopic_PolicyForEdge(t *testing.T) {
 		e := m.AddEdge(topicOptions, "E")
 		e.Join(m.Router("A"))
 		m.Settle()
-		allowed, wide := e.Receiver("allowed", "t/*", 10), e.Connect("wide")
-		wantSourceRefused(wide, "t/#", amqp.CondUnauthorizedAccess)
-		publishOn(m.Router("A").Connect("out"), "t/a").send(true, addressedTo("")...)
-		wantTopics(allowed, "t/a")
+		allowed, wide := e.Receiver("allowed", "t/*", 10), e.Receiver("wide", "t/#", 10)
+		wantSourceRefused(e.Connect("worker"), "$share/s/t/#", amqp.CondUnauthorizedAccess)
+		office, site := publishOn(m.Router("A").Connect("out"), "t/a"), publishOn(e.Connect("out"), "t/b")
+		office.send(true, addressedTo("")...)
+		site.send(true, addressedTo("")...)
+		wantTopics(allowed, "t/a", "t/b")
+		wantTopics(wide, "t/b") // a refused wildcard keeps the site's own events
 		if err := m.Router("A").Policies().SetVhost(topicRules(true, "_$sluice.1/#", "_edge/E")[0]); err != nil {
 			t.Fatal(err)
 		}
-		allowed.Until("the rules have changed", "detach ~condition=amqp:unauthorized-access")
+		wait(1)
+		office.send(true, addressedTo("")...)
+		site.send(true, addressedTo("")...)
+		wantTopics(allowed, "t/b")
 	})
 }
 

@@ -23,10 +23,11 @@ import (
 //	restart with no neighbour       misses    is forgotten                 is forgotten            gets all
 //	publishers during an absence    go on     go on                        wait                    wait, or go on if it accepts early
 //	when it is full                 slows     slows, or ends if absent     slows                   slows
-//	order                           yes       no                           no                      with singleActive
+//	order                           yes       no                           if it is not shared     with singleActive
 //	failed event                              retried, then rejected       the same                retrySeconds, dead letters
 //
-// In addition, every event that a known subscription misses is counted for it, and no other is.
+// A durable subscription whose last worker has closed its link is like a shared one. In addition, every event that a known subscription
+// misses is counted for it, and no other is.
 
 const (
 	// floodEvents is how many events a flood has beyond its publisher's credit. That exceeds the watermark and all prefetch.
@@ -211,9 +212,9 @@ func (l *lastingRun) owed(s *service, msg *message) (debt, string) {
 		return owesNothing, "the upstream subscription may have ended before the event"
 	case ended && (s.kind == liveService || anyCrash || l.flooded || l.afterStream(msg) || s.endedAt.Sub(msg.sentAt) < time.Second):
 		return owesNothing, "the subscription may have ended before the event"
-	case settled && s.isMerelyShared() && absent:
+	case settled && (s.isMerelyShared() || l.isStreamed(msg)) && absent:
 		if l.faulty || !msg.sentAt.After(s.departedAt.Add(l.propagation())) {
-			return owesNothing, "a pre-settled event stays settled for a subscription that is merely shared"
+			return owesNothing, "a pre-settled event stays settled if it is streamed, or its subscription is merely shared"
 		}
 	}
 	switch {
@@ -348,10 +349,10 @@ func (l *lastingRun) checkOutcome(msg *message) {
 		}
 		owed, _ := l.owed(s, msg)
 		absent := !s.departedAt.IsZero()
-		holds := s.isDurable() || s.kind == declaredService && !s.acceptsEarly(msg)
+		holds := s.isDurable() || s.kind == declaredService && (!s.acceptsEarly(msg) || l.viaInterior(s, msg.sender))
 		_, failed := s.failing[msg]
 		isOwed = isOwed || owed == owesEvent && s.kind != liveService
-		mayWait = mayWait || absent && holds || failed || s.singleActive && (absent || len(s.failing) > 0)
+		mayWait = mayWait || absent && holds || failed || (s.singleActive || s.kind == durableService) && (absent || len(s.failing) > 0)
 		mayAbandon = mayAbandon || s.isDurable() && s.mayBeOverdue
 		mayFail = mayFail || l.poison == s && msg == l.poisoned || l.isStreamed(msg) && (absent || l.faulty || failed)
 		l.checkWait(s, msg, owed)
@@ -370,9 +371,15 @@ func (l *lastingRun) checkOutcome(msg *message) {
 	}
 }
 
-// checkWait checks the outcome of an event that a durable subscription has not got.
+// checkWait checks the outcome of an event that a subscription has not got.
 func (l *lastingRun) checkWait(s *service, msg *message, owed debt) {
-	if !s.isDurable() || s.finished(msg) || owed == owesNothing {
+	if s.finished(msg) || owed == owesNothing {
+		return
+	}
+	if l.isStreamed(msg) && s.kind != liveService && s.endedAt.IsZero() && l.stopOf(msg) == nil && msg.outcome == messaging.StateAccepted {
+		l.violation("accepted means done or kept", "%v missed %s", s, l.describeEvent(msg))
+	}
+	if !s.isDurable() || s.mayBeClosed {
 		return
 	}
 	unsubscribed := !s.endedAt.IsZero() && !s.mayBeOverdue
@@ -393,7 +400,8 @@ func (l *lastingRun) checkWait(s *service, msg *message, owed debt) {
 
 // checkEventOrder checks that the events of a publisher to a topic have first arrived in order.
 func (l *lastingRun) checkEventOrder(s *service) {
-	if !s.singleActive && (s.kind != liveService || l.faulty) {
+	isExclusive := s.kind == durableService && l.poison != s && s.endedAt.IsZero()
+	if !s.singleActive && (s.kind != liveService && !isExclusive || l.faulty) {
 		return
 	}
 	type flow struct {

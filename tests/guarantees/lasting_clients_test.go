@@ -107,7 +107,7 @@ func (l *lastingRun) publishSome() {
 	}
 }
 
-// attachFrame returns the attach of a worker, as Qpid JMS would send it for the kinds that it has.
+// attachFrame returns the attach of a worker. Some kinds can be named by the link, as in JMS, or by $share.
 func (s *service) attachFrame(useJMS bool) *frames.Attach {
 	a := amqptest.Receiving(s.name, 0, s.pattern)
 	source := a.Source
@@ -115,8 +115,11 @@ func (s *service) attachFrame(useJMS bool) *frames.Attach {
 	durable := s.isDurable() || s.kind == declaredService && useJMS
 	switch {
 	case s.kind == liveService, s.kind == durableService:
-	case durable, s.kind == volatileService:
+	case useJMS, s.kind == volatileService:
 		a.Name += "|global"
+		if s.kind == volatileService {
+			a.Name += "-volatile1"
+		}
 		source.Capabilities = append(source.Capabilities, "shared", "global")
 		source.ExpiryPolicy = "link-detach"
 	default:
@@ -170,28 +173,25 @@ func (l *lastingRun) staff(s *service) {
 	}
 }
 
-// depart ends a worker's connection without unsubscribing, unless that is what leaving means for its kind.
+// depart has a worker leave in any way that does not close a durable subscription.
 func (l *lastingRun) depart(s *service, w *worker) {
 	if w.ended {
 		return
 	}
 	l.noteDeparture(s)
-	switch how := l.rng.IntN(3); {
-	case how == 0:
-		l.logf("a worker of %s at %s is killed", s.name, w.conn.router.ID)
-		w.conn.abort()
-	case how == 1 || s.isDurable():
-		l.logf("a worker of %s at %s closes its connection", s.name, w.conn.router.ID)
-		w.conn.close()
-	default:
-		l.closeLink(s, w)
+	how := pick(l.rng, waysOfLeaving)
+	if how.closes && s.isDurable() {
+		how = waysOfLeaving[0]
 	}
+	l.logf("a worker of %s at %s leaves: %s", s.name, w.conn.router.ID, how.name)
+	how.leave(w.link)
 }
 
-// closeLink has a worker close its link, which ends a durable subscription that has no other worker.
+// closeLink has a worker close its link, which closes a durable subscription that has no other worker.
 func (l *lastingRun) closeLink(s *service, w *worker) {
 	if l.noteDeparture(s); !w.ended {
 		l.logf("a worker of %s at %s closes its link", s.name, w.conn.router.ID)
+		s.mayBeClosed = s.isDurable()
 		w.close()
 	}
 }

@@ -34,6 +34,7 @@ const (
 
 	failedEvents = "failed" // a dead-letter address
 	largeEvent   = 150 << 10
+	slowLine     = 1_000_000 // bits per second
 )
 
 // The topics of each tenant. The last one is implicit.
@@ -94,8 +95,10 @@ func (s *service) String() string {
 
 func (s *service) isDurable() bool { return s.kind == durableService || s.kind == sharedDurableService }
 
-// isMerelyShared reports whether the subscription has a name, but is neither durable nor declared.
-func (s *service) isMerelyShared() bool { return s.kind == sharedService || s.kind == volatileService }
+// isMerelyShared reports whether the subscription has a name, but may be one for which no publisher waits.
+func (s *service) isMerelyShared() bool {
+	return s.kind == sharedService || s.kind == volatileService || s.mayBeClosed
+}
 
 // acceptsEarly reports whether acceptWhen: queued applies to an event.
 func (s *service) acceptsEarly(msg *message) bool {
@@ -130,8 +133,15 @@ func (l *lastingRun) draw() {
 	}
 	l.largeEvents = l.oneIn(3)
 	l.streams = l.largeEvents && l.oneIn(2)
+	switch n := l.rng.IntN(24); {
+	case n == 0:
+		l.crowd = pick(l.rng, []serviceKind{sharedService, sharedDurableService, declaredService})
+	case n < 6 && !l.largeEvents:
+		l.bandwidth = slowLine
+	}
 	l.topics = pick(l.rng, [][]string{lastingTopics[:1], lastingTopics[:2], lastingTopics[2:], lastingTopics})
 	l.logf("topology %q, logins %v, rtt %v, large events %v, streams %v", l.topology, l.logins, l.rtt, l.largeEvents, l.streams)
+	l.logf("crowd %q, bandwidth %d", l.crowd, l.bandwidth)
 	for i := range 1 + l.rng.IntN(4) {
 		l.services = append(l.services, l.drawService(fmt.Sprint("s", i)))
 		l.logf("%v", l.services[i])
@@ -223,6 +233,7 @@ func (l *lastingRun) options(id string) bubble.Options {
 			}
 		})
 	}
+	l.configureCrowd(&o, id)
 	if !inTenant && (l.tenants || len(l.logins) > 0) {
 		tenant, private := allowTargets(acmeLogin, "*"), allowTargets(privateLogin, "*")
 		tenant.Groups[0].Sources = []string{"*", "_edge/U", "_edge/V"}

@@ -63,6 +63,7 @@ type lastingRun struct {
 	ids                  []string // of the routers
 	topics               []string
 	largeEvents, streams bool
+	crowd                serviceKind   // the kind of the subscriptions of crowdOut; empty if the run has none
 	keep                 time.Duration // the routers' keepSubscriptionSeconds
 
 	services    []*service
@@ -103,6 +104,7 @@ type serviceEpisode struct {
 	// abandonedAt is when its time is over, if the test knows that.
 	abandonedAt   time.Time
 	mayBeOverdue  bool // it has been absent for lastingKeep
+	mayBeClosed   bool // it is durable, and a worker has closed its link
 	failsOnce     bool // its workers fail the next event once
 	receipts      []*message
 	countedFirst  uint64
@@ -153,17 +155,23 @@ func (l *lastingRun) runEpisode() {
 		s.serviceEpisode = serviceEpisode{countedFirst: l.countedLosses(s), upstreamFirst: l.upstreamLosses(s)}
 	}
 	l.logf("a new episode begins with message %d", l.first+1)
-	switch s := pick(l.rng, l.services); l.rng.IntN(18) {
-	case 0, 1:
+	switch s, n := pick(l.rng, l.services), l.rng.IntN(19); {
+	case l.crowd != "" && l.first == 0:
+		l.crowdOut()
+	case l.bandwidth > 0 && n%2 == 0:
+		l.stopWithBacklog(s)
+	case n < 2:
 		l.outstay(s)
-	case 2:
+	case n == 2:
 		l.cutForLong()
-	case 3:
+	case n == 3:
 		l.flood(s)
-	case 4:
+	case n == 4:
 		l.failForGood(s)
-	case 5:
+	case n == 5:
 		l.endForGood(s)
+	case n == 6:
+		l.closeForAWhile(s)
 	default:
 		l.interleave(l.drawFault(), l.drawChanges())
 	}
@@ -300,11 +308,8 @@ func (l *lastingRun) drawChanges() (scripts []script) {
 			scripts = append(scripts, script{leave, wait, comeBack})
 		case n == 4 && s.isDurable():
 			scripts = append(scripts, script{leave, func() { s.mayEnd(time.Now()); l.unsubscribe(s) }, wait, comeBack})
-		case n == 5 && s.kind != liveService: // this ends a durable subscription, unless another worker is left
+		case n == 5 && s.kind != liveService:
 			scripts = append(scripts, script{func() {
-				if s.isDurable() && (s.size == 1 || l.faulty) {
-					s.mayEnd(time.Now())
-				}
 				if len(s.workers) > 0 {
 					l.closeLink(s, s.workers[0])
 				}
@@ -411,7 +416,7 @@ func (l *lastingRun) endForGood(s *service) {
 		return
 	}
 	l.interleave(nil, nil)
-	if s.kind == volatileService || s.kind == liveService || l.oneIn(2) {
+	if !s.isDurable() && (s.kind != declaredService || l.oneIn(2)) {
 		s.away = true
 		for _, w := range s.workers {
 			l.closeLink(s, w)
@@ -426,6 +431,42 @@ func (l *lastingRun) endForGood(s *service) {
 	l.publishSome()
 	l.sleep(promptly)
 	l.checkEnded(s)
+}
+
+// closeForAWhile has all workers of a durable subscription close their links, and come back in time.
+func (l *lastingRun) closeForAWhile(s *service) {
+	if !s.isDurable() {
+		return
+	}
+	l.interleave(nil, nil)
+	s.away = true
+	for _, w := range s.workers {
+		l.closeLink(s, w)
+	}
+	l.publishSome()
+	l.sleep(promptly)
+	l.coverage["subscriptions that have been closed"]++
+	if slices.ContainsFunc(l.publishers, func(p *publisher) bool { return p.waiting() }) {
+		l.violation("publishers wait for a closed subscription", "%v:%s", s, l.waitingEvents())
+	}
+}
+
+// stopWithBacklog stops a publisher's router that keeps a backlog for an absent subscription, which takes seconds to hand over.
+func (l *lastingRun) stopWithBacklog(s *service) {
+	p, topic, colour := l.publisherFor(s, func(*publisher) bool { return true })
+	if p == nil || s.kind != sharedService {
+		return
+	}
+	l.sendAway(s)
+	l.sleep(l.propagation())
+	l.flooded = true
+	const events = fullCount * 3 / 4
+	l.publish(p, events, slowLine/8*4/events, topic, colour)
+	l.drain(time.Minute)
+	l.faulty = true
+	l.coverage["stops with a backlog on a slow line"]++
+	l.stop(slices.Index(l.live, p.conn.router), stopsCleanly)
+	l.restart()
 }
 
 // cutForLong cuts a connection for longer than lastingKeep.
@@ -483,7 +524,7 @@ func (l *lastingRun) flood(s *service) {
 		w.become(stopped)
 	}
 	l.logf("%s floods %s", p.name, s.name)
-	for wave := 0; wave == 0 || wave == 1 && s.acceptsQueued && len(p.backlog) == 0; wave++ { // early outcomes raise the credit
+	for wave := 0; wave == 0 || wave == 1 && (s.acceptsQueued || s.away && !ends) && len(p.backlog) == 0; wave++ { // early outcomes and parking raise the credit
 		l.publish(p, p.credit()+floodEvents, 10, topic, colour)
 		l.sleep(10 * time.Second)
 	}

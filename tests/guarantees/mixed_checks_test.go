@@ -3,6 +3,7 @@ package guarantees
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -99,7 +100,7 @@ func (s *subscription) redelivers(msg *message) bool {
 	return s.keeps(msg) && !msg.sender.presettled && !msg.streamed() && msg.sender.open()
 }
 
-// keeps reports whether the address sends the messages of a receiver that has left again, for senders of this kind.
+// keeps reports whether the address always sends the messages of a receiver that has left again, for senders of this kind.
 func (s *subscription) keeps(msg *message) bool {
 	return s.source.redelivers || (s.source.outlasts && !msg.sender.anonymous())
 }
@@ -107,7 +108,7 @@ func (s *subscription) keeps(msg *message) bool {
 // awaitsReceiver reports whether a message may be waiting for the next receiver. In the end, every address has one.
 func (m *mixed) awaitsReceiver(msg *message) bool {
 	holds := slices.ContainsFunc(msg.kind.sources, func(s source) bool { return s.outlasts })
-	return holds && msg.sender.open() && !msg.sender.anonymous() && !m.everHad(msg.kind, (*consumer).stays)
+	return holds && msg.sender.open() && !m.everHad(msg.kind, (*consumer).stays)
 }
 
 // lacks says what is still due to a message; nothing if it is done with.
@@ -174,8 +175,8 @@ func (m *mixed) checkReceipts(s *subscription, msg *message) {
 		m.violation("misrouted", "%s", m.describe(msg))
 	}
 	// An implicit topic is an ordinary address while it has no subscribers, and so is an exchange at all routers but its own.
-	direct := !msg.sender.anonymous() && !msg.sender.presettled
-	keeps := s.keeps(msg) || (direct && s.kind == implicitKind && s.source.competing)
+	direct := !msg.sender.presettled // the messages of an anonymous sender may be kept too
+	keeps := s.keeps(msg) || (direct && (s.source.outlasts || s.kind == implicitKind && s.source.competing))
 	allowed := 1
 	for _, c := range receipts {
 		if (keeps || c.polls) && c.vanished(msg.sentAt) {
@@ -236,6 +237,12 @@ func (m *mixed) checkOutcome(msg *message) {
 		if c := m.consumerOf[w]; c.acceptedEarly {
 			last[c.subscription] = messaging.StateAccepted
 		}
+	}
+	isNamed := func(s *subscription) bool { return s.source.shared() && s.wants(msg.template) }
+	if msg.outcome != messaging.StateRejected && slices.ContainsFunc(m.subscriptions, isNamed) { // it hides a live subscriber's rejection
+		maps.DeleteFunc(last, func(s *subscription, outcome messaging.StateKind) bool {
+			return outcome == messaging.StateRejected && !s.source.shared()
+		})
 	}
 	want, accepted := messaging.StateNone, false
 	for _, outcome := range last {

@@ -50,7 +50,7 @@ func (m *mixed) startNetwork(options func(id string) bubble.Options) {
 	if m.topology == "A" {
 		m.routers = append(m.routers, bubble.New(m.T, options("A")))
 	} else {
-		m.mesh, m.link = bubble.NewMesh(m.T, bubble.Options{}), &bubble.Link{RTT: m.rtt}
+		m.mesh, m.link = bubble.NewMesh(m.T, bubble.Options{}), &bubble.Link{RTT: m.rtt, Bandwidth: m.bandwidth}
 		if m.thin {
 			m.link.Bandwidth = 100e6
 		}

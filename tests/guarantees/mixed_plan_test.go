@@ -145,7 +145,10 @@ type plan struct {
 	topology string
 	rtt      time.Duration // of each connection between routers
 	thin     bool          // those connections carry 100 Mbit/s
-	tight    bool          // small buffers and marks
+
+	bandwidth int64 // otherwise their bits per second; 0 for no limit
+
+	tight    bool // small buffers and marks
 	kinds    []*kind
 	sizes    []int
 	crowd    bool // every router has a receiver, and senders that begin at the same moment

@@ -44,7 +44,7 @@ func TestPlaceholder_OnlyWhereItWithholdsNothing(t *testing.T) {
 				poller := r.worker(r.near, "q", 10, 0, func(s *messaging.Source) { s.Capabilities = []amqp.Symbol{"queue"} })
 				r.sleep(propagation)
 				s := r.readySender(r.near, "") // anonymous, so that it keeps its credit
-				s.sendWith(1, raw.To("q"))
+				s.sendWith(1, raw.Request("q"))
 				r.awaitReceived(timeout, 1, poller)
 				if c.prepare != nil {
 					c.prepare(r)
@@ -53,7 +53,7 @@ func TestPlaceholder_OnlyWhereItWithholdsNothing(t *testing.T) {
 				poller.detach()
 				r.sleep(tick)
 				r.near.router.Memory().SetLimit(0)
-				s.sendWith(1, raw.To("q"))
+				s.sendWith(1, raw.Request("q"))
 				r.sleep(time.Second)
 				if got := r.messages[1].outcome; got != c.want {
 					r.Errorf("the second message is %v, want %v: %s", got, c.want, r.status())

@@ -106,13 +106,13 @@ func TestPollingLargeMessages(t *testing.T) {
 	}
 }
 
-// An anonymous sender's messages wait for the next poll only for a time.
+// An anonymous sender's requests wait for the next poll only for a time.
 func TestPollingConsumerThatStaysAway(t *testing.T) {
 	for _, p := range paths[:5] {
 		t.Run(p.name, func(t *testing.T) {
 			executeWithoutLedger(t, cell{path: p, size: size{bytes: 100}}, func(r *run) {
 				s := r.sender(r.near, "")
-				r.after(time.Second, func() { s.sendWith(5, raw.To(jobs)) })
+				r.after(time.Second, func() { s.sendWith(5, raw.Request(jobs)) })
 				r.wantPolled(1, false, maxVacancy+2*sweepInterval)
 				for _, m := range r.messages[1:] {
 					if m.outcome != messaging.StateReleased {

@@ -170,7 +170,7 @@ func TestDeparture_SendersThatAreTold(t *testing.T) {
 			t.Run(sender+"/"+how, func(t *testing.T) {
 				onEachPath(t, cell{path: p, size: small}, func(r *run) {
 					first := r.hoarder(3)
-					r.readySender(r.near, target).sendWith(3, raw.To(jobs))
+					r.readySender(r.near, target).sendWith(3, raw.Request(jobs))
 					r.awaitReceived(timeout, 3, first)
 					first.finishJob()
 					departures[how](first)

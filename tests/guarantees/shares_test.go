@@ -581,7 +581,7 @@ func TestRedeliveryAfterRouterCrash(t *testing.T) {
 	}
 }
 
-// Without redelivery an anonymous sender hears of such a crash, and gets none of the routers' annotations.
+// Without redelivery an anonymous requester hears of such a crash, and gets none of the routers' annotations.
 func TestRouterCrashWithoutRedelivery(t *testing.T) {
 	executeWithoutLedger(t, cell{path: paths[1], size: small}, func(run *run) {
 		r := &shareRun{run: run}
@@ -589,7 +589,7 @@ func TestRouterCrashWithoutRedelivery(t *testing.T) {
 		first := r.holder(r.far, 10)
 		r.sleep(propagation)
 		s := r.readySender(r.near, "")
-		s.sendWith(10, raw.To(jobs))
+		s.sendWith(10, raw.Request(jobs))
 		r.awaitReceived(timeout, 10, first)
 		r.worker(r.near, jobs, 10, 0)
 		r.sleep(propagation)

@@ -109,9 +109,15 @@ func TestSites_IndirectSendersReachRemoteWorkers(t *testing.T) {
 						f.send(s, 100, 100, traits{})
 						f.awaitReceived(propagation, 100*round, idle)
 						f.sleep(time.Minute)
-						if n := f.near.router.Address(jobs).Senders(); n > 0 && f.senderTarget() != jobs {
+						isGuest := f.anonymous && f.name == "balanced"
+						if n := f.near.router.Address(jobs).Senders(); n > 0 && f.senderTarget() != jobs && !isGuest {
 							f.Errorf("the idle address has %d senders", n)
 						}
+					}
+					s.close()
+					f.sleep(time.Minute)
+					if n := f.near.router.Address(jobs).Senders(); n > 0 {
+						f.Errorf("the address has %d senders after the last has left", n)
 					}
 				})
 			})

@@ -43,3 +43,8 @@ func Number(payload []byte) uint64 {
 func To(address string) *messaging.Message {
 	return &messaging.Message{Properties: &messaging.Properties{To: address, HasTo: true}}
 }
+
+// Request is To for a message with a reply-to, which does not wait for an absent receiver.
+func Request(address string) *messaging.Message {
+	return &messaging.Message{Properties: &messaging.Properties{To: address, HasTo: true, ReplyTo: "replies"}}
+}

@@ -37,7 +37,7 @@ func autoLinkNotes(cfg *config.Config) (notes []checkNote) {
 		}
 		if !l.In && l.Subscription() == "" && distribution == config.Topic {
 			notes = append(notes, checkNote{l.Pos, fmt.Sprintf("this autoLink sends the topic %q to a broker. While the broker is down, "+
-				"the topic accepts messages that the broker never gets. "+
+				"the topic accepts messages, and keeps them only in memory and for keepSubscriptionSeconds. "+
 				"If the broker must store every message, declare the subscription %q in an address section, and make that the autoLink's address",
 				l.Address, "$share/broker/"+served.Text)})
 		}

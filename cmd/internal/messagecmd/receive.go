@@ -199,7 +199,7 @@ func (r *receiving) run(signals context.Context, k *connector, address string) e
 }
 
 // leave makes sure that the peer has handled the outcomes. Unsettled messages go back when the link ends.
-// Closing a durable link would end its subscription, so such a link ends with its session.
+// Closing a durable link would free the publishers, so such a link ends with its session.
 func (r *receiving) leave(conn *goamqp.Conn) {
 	if !r.subscription.durable {
 		_ = detach(conn, r.receiver)

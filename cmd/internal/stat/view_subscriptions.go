@@ -18,7 +18,7 @@ var subscriptions = &View{
 		of(count, "lost", "lostCount").counting(),
 		of(count, "waiting", "waitingCount"),
 		made(text, "kind", func(r *Record) any { return words(r.get("kind")) }, "kind").displays(subscriptionKind).rank(3).
-			meaning("address or wildcard for one receiver. shared, durable or declared for a subscription that has a name."),
+			meaning("address or wildcard for one receiver. shared, durable, exclusive, closed or declared for a subscription that has a name."),
 		of(text, "conn", "connectionId").onlyWide(),
 		of(flagged, "no-local", "noLocal").rank(4),
 		of(flagged, "withheld", "summaryWithheld").onlyWide(),
@@ -26,6 +26,8 @@ var subscriptions = &View{
 		of(age, "absent", "absentSeconds").marks(some),
 		of(age, "ends-in", "endsInSeconds"),
 		of(text, "lifetime", "lifetime").onlyWide(),
+		of(flagged, "exclusive", "exclusive").onlyWide(),
+		of(flagged, "closed", "closed").onlyWide(),
 	},
 	empty:   saying("has no subscriptions"),
 	none:    "no router has subscriptions",
@@ -33,4 +35,12 @@ var subscriptions = &View{
 }
 
 // subscriptionKind tells the named subscriptions apart, all of which have the kind "shared" in JSON and CSV.
-func subscriptionKind(r *Record) any { return words(cmp.Or(r.text("lifetime"), r.text("kind"))) }
+func subscriptionKind(r *Record) any {
+	switch {
+	case r.get("closed") == true:
+		return "closed"
+	case r.get("exclusive") == true && r.text("lifetime") == "durable":
+		return "exclusive"
+	}
+	return words(cmp.Or(r.text("lifetime"), r.text("kind")))
+}

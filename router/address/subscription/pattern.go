@@ -34,6 +34,21 @@ func IsPattern(text string) bool {
 	}
 }
 
+// Stem returns the words with which every topic that s matches begins, and whether these are the whole topic.
+func (s *Spec) Stem() (stem string, exact bool) {
+	source := s.Source()
+	for rest := s.Address; ; rest = rest[1:] {
+		stem = source[:max(len(source)-len(rest)-1, 0)]
+		var word string
+		switch word, rest = cutWord(rest); {
+		case word == address.AnyToken, word == address.AnyTokens:
+			return stem, false
+		case rest == "":
+			return source, true
+		}
+	}
+}
+
 func checkPattern(pattern string) *amqp.Error {
 	for text := pattern; ; {
 		var mistake string

@@ -9,17 +9,29 @@ import (
 // A named subscription outside a tenant may match the tenant's topics, but the tenant's edge routers must not learn of it. They are
 // told of an upstream subscription instead, which has only the part of the pattern that lies within the tenant. It represents all
 // outside subscriptions that have this part in common.
+//
+// An edge router that has no room to learn all named subscriptions uses one more upstream subscription, the overflow subscription.
+// That represents every named subscription that the interior router knows.
 
 const (
 	upstreamShare = "$upstream"
 	// upstreamQualifier is the whole Container of an upstream subscription. No client can ask for it.
 	upstreamQualifier = qualifier + "o"
+	overflowQualifier = qualifier + "a" // likewise for the overflow subscription
 	// maxUpstreamSource is a length of topic or pattern that leaves room for the other fields within MaxName.
 	maxUpstreamSource = MaxName*3/4 - 100
 )
 
 // IsUpstream reports whether s is an upstream subscription.
-func (s *Spec) IsUpstream() bool { return s.Container == upstreamQualifier }
+func (s *Spec) IsUpstream() bool { return s.Container == upstreamQualifier || s.IsOverflow() }
+
+// Overflow returns the overflow subscription, as an edge router names it.
+func Overflow() Spec {
+	return Spec{Address: address.AnyTokens, Share: upstreamShare, Container: overflowQualifier}
+}
+
+// IsOverflow reports whether s is the overflow subscription of an edge router.
+func (s *Spec) IsOverflow() bool { return s.Container == overflowQualifier }
 
 // DeclareUpstream makes s an upstream subscription if a configuration has given it that name.
 func (s *Spec) DeclareUpstream() {

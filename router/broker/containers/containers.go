@@ -15,6 +15,7 @@ type Container struct {
 	Connection uint64          // its number
 	ID         string          // container-id, as its open says it
 	Name       string          // of the listener or connector; may be empty
+	Dialled    bool            // a connector has made the connection
 	Conn       *transport.Conn // to post to
 	// Do calls f under the lock of the connection. Nobody who has another lock may call it.
 	Do func(f func(*transport.Conn))

@@ -80,6 +80,8 @@ var subscriptionGetters = getters[measure.Subscription]{
 	"lostCount":       func(s *measure.Subscription) any { return s.Lost },
 	"lifetime":        func(s *measure.Subscription) any { return orNil(string(s.Lifetime)) },
 	"holdsPublishers": func(s *measure.Subscription) any { return when(s.Lifetime != "", s.Holds) },
+	"exclusive":       func(s *measure.Subscription) any { return when(s.Lifetime != "", s.Exclusive) },
+	"closed":          func(s *measure.Subscription) any { return when(s.Lifetime != "", s.Closed) },
 	"absentSeconds":   func(s *measure.Subscription) any { return when(s.Absent, uint32(s.AbsentFor.Seconds())) },
 	"endsInSeconds":   func(s *measure.Subscription) any { return when(s.EndsIn > 0, uint32(math.Ceil(s.EndsIn.Seconds()))) },
 	"connectionId":    func(s *measure.Subscription) any { return when(s.Connection != 0, identityOf(s.Connection)) },

@@ -39,6 +39,8 @@ type Subscription struct {
 
 	// These fields are set only for a named subscription.
 	Lifetime  Lifetime
+	Exclusive bool // it has one worker at a time
+	Closed    bool // it is durable and absent, but its last worker has closed its link, so no publisher waits for it
 	Absent    bool // it has no worker that this router can reach
 	Holds     bool // it is absent, and publishers at this router wait for it
 	AbsentFor time.Duration

@@ -58,8 +58,9 @@ type Engine struct {
 	edges int // peers in the link states of all others
 	keys  int // mobile keys of all others
 
-	budget *quota.Remote              // nil for none
-	useOf  func(key string) quota.Use // see SetBudget
+	budget       *quota.Remote              // nil for none
+	useOf        func(key string) quota.Use // see SetBudget
+	beginOmitted func() Omitted             // see WatchOmitted; may be nil
 
 	refetchAt time.Time // when the next router may be asked for keys that were left out
 

@@ -22,6 +22,7 @@ type remoteAddresses struct {
 	digests  map[uint64]int8 // treatment of those that lack memory, by digest
 	refetch  request         // for them; its want is unused
 	wanted   bool            // a sender here may wait for one of them
+	omitted  Omitted         // is told of them; may be nil
 
 	confirmed  time.Time // when the router last said that seq is its last; zero: not since there was no path
 	exposed    bool
@@ -74,6 +75,7 @@ func (e *Engine) replace(r *router, m *MAU, from uint64) {
 	a := &r.mobile
 	a.missing, a.refetch.tries, a.wanted = 0, 0, false
 	e.forgetDigests(r)
+	defer a.takeOmitted()() // afterwards, so that a key which is still omitted is never forgotten
 	e.addKeys(r, m.Exist, m, from)
 	a.missing = min(a.missing, listed-len(a.keys)) // a key that was displaced before its turn has been counted too often
 }
@@ -107,16 +109,21 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 				continue
 			case len(a.keys) >= e.cfg.MaxAddresses:
 				beyond++
+				e.noteOmitted(r, key)
 				continue
 			case !e.fitsTotal(r):
 				beyondAll++
+				e.noteOmitted(r, key)
 				continue
 			}
-			var fits bool
-			if key, fits = e.store(r, key, m.Hint(i), &failed); !fits {
+			kept, fits := e.store(r, key, m.Hint(i), &failed)
+			if !fits {
 				noMemory++
+				e.noteOmitted(r, key)
 				continue
 			}
+			key = kept
+			a.forgetOmitted(key)
 			e.keys++
 		}
 		a.keys[key] = m.Hint(i)
@@ -160,6 +167,7 @@ func (e *Engine) removeKey(r *router, key string) {
 		if wasLeftOut := e.validKey(key); wasLeftOut {
 			r.mobile.missing = max(r.mobile.missing-1, 0)
 			e.forgetDigest(r, key)
+			r.mobile.withdrawOmitted(key)
 		}
 		return
 	}

@@ -209,6 +209,7 @@ func (e *Engine) forget(r *router) {
 		e.releaseKey(r, key)
 	}
 	e.forgetDigests(r)
+	r.mobile.takeOmitted()()
 	r.hasLS, r.ls, r.mobile = false, remoteLinkState{}, remoteAddresses{}
 	r.lsr, r.mar, r.overdue = request{}, request{}, request{}
 	r.other, r.back, r.answeredAt = 0, time.Time{}, time.Time{}

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"sluice/router/address"
+	"sluice/router/control/mesh"
 	"sluice/router/forward"
 	"sluice/router/forward/quota"
 	"sluice/router/forward/table"
@@ -17,6 +18,8 @@ func (n *Network) SetLedger(l *quota.Ledger) {
 	n.reportTotals()
 	n.memory.budget = l.Routing()
 	n.engine.SetBudget(n.remote, n.useOf)
+	topics := n.cfg.Table.Topics
+	n.engine.WatchOmitted(func() mesh.Omitted { return omittedKeys{topics.Omissions.NewList(), &topics.Roster} })
 	n.cfg.Table.Senders = n.sendersChanged
 }
 

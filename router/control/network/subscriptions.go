@@ -1,6 +1,7 @@
 package network
 
 import (
+	"sluice/router/address/subscription"
 	"sluice/router/control/mesh"
 	"sluice/router/forward/lasting"
 )
@@ -32,10 +33,17 @@ func (n *Network) announceStatus(name string, old, now lasting.View) {
 func (n *Network) learnStatus(key, router string, on bool) bool {
 	s, status, is := lasting.ParseKey(key)
 	id := statusKey{router, key}
+	if !on {
+		n.deferred.remove(id)
+	}
 	if _, known := n.statusKeys[id]; !is || known == on {
 		return is
 	}
-	status &= lasting.Exists | lasting.Durable | lasting.Declared | lasting.Ending
+	if on && status.Has(lasting.Exists) && !n.hasRoomFor(&s) {
+		n.deferred.add(id, &s, &n.cfg.Table.Topics.Omissions)
+		return true
+	}
+	status &= lasting.Announced | lasting.Declared
 	if on {
 		n.statusKeys[id] = struct{}{}
 		n.cfg.Table.Topics.Hear(s.Name(), lasting.FromMesh, 0, status)
@@ -44,4 +52,24 @@ func (n *Network) learnStatus(key, router string, on bool) bool {
 		n.cfg.Table.Topics.Hear(s.Name(), lasting.FromMesh, status, 0)
 	}
 	return true
+}
+
+// omittedKeys implements mesh.Omitted. It passes on the keys that stand for named subscriptions.
+type omittedKeys struct {
+	*lasting.OmissionList
+	roster *lasting.Roster
+}
+
+// Add implements mesh.Omitted.
+func (o omittedKeys) Add(key string) {
+	s, status, isStatus := lasting.ParseKey(key)
+	if isStatus && (!status.Has(lasting.Exists) || o.roster.Known(s.Name()).Has(lasting.Exists)) {
+		return // it has ended, or the router makes its jobs anyway
+	}
+	if !isStatus { // without the announcement of a worker, the router could not deliver the jobs
+		s, _ = subscription.ParseKey(key)
+	}
+	if s.Share != "" {
+		o.OmissionList.Add(key, &s)
+	}
 }

@@ -5,8 +5,9 @@
 //	present                       it has a worker at some router
 //	absent                        it is kept for keepSubscriptionSeconds, unless somebody ends it
 //
-// Publishers wait for an absent subscription only if it is durable or declared. Any other is called loose while it is absent: its
-// jobs are accepted on arrival, and it ends when it is full. The time of a durable one does not run while an edge router is offline.
+// Publishers wait for an absent subscription only if it is declared, or is durable and has not been closed. Any other is called loose
+// while it is absent: its jobs are accepted on arrival, and it ends when it is full. The time of a subscription for which publishers
+// wait does not run while an edge router is offline. Package subscription says which clients make it durable, close it or end it.
 //
 // # What routers say
 //
@@ -20,5 +21,6 @@
 // Every interior router repeats what it has heard, for as long as it keeps the subscription. So that they do not keep it alive for
 // each other, a router that has abandoned a subscription ignores such reports until they have ceased.
 //
-// A Life is the state of one subscription. It has no lock and reads no clock. The Roster lists the subscriptions of a router.
+// A Life is the state of one subscription. It has no lock and reads no clock. The Roster lists the subscriptions of a router, and its
+// Omissions those for which it has no room.
 package lasting

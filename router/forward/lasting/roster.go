@@ -1,8 +1,10 @@
 package lasting
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"sluice/router/address/subscription"
 	"sluice/router/base/lock"
@@ -19,6 +21,8 @@ type Roster struct {
 	durable  map[identity][]*Entry
 	loose    []*Entry // the oldest first
 	watchers map[*Watcher]struct{}
+
+	fill atomic.Int64 // the sum of Entry.fill
 }
 
 // An identity is what a client names a durable subscription by.
@@ -36,6 +40,7 @@ type Entry struct {
 
 	view  View
 	loose bool
+	fill  atomic.Int64 // see SetFill; changed under either lock
 }
 
 // A Watcher is notified when the view of a subscription changes. It is called under the lock of the roster, and must not block.
@@ -63,13 +68,48 @@ func (r *Roster) Set(e *Entry, view View, loose bool) {
 func (r *Roster) setLoose(e *Entry, loose bool) {
 	e.loose = loose
 	r.loose = without(r.loose, e)
+	r.fill.Add(-max(e.fill.Swap(0), 0))
 	if loose {
 		r.loose = append(r.loose, e)
 	}
 	if len(r.loose) > MaxLoose {
-		r.loose[0].Evict()
-		r.loose = slices.Delete(r.loose, 0, 1)
+		r.evict(r.loose[0])
 	}
+}
+
+// Full is the fill of a subscription whose backlog has reached its high watermark.
+const Full = 1 << 30
+
+// leaving is the fill of a subscription that has been evicted, and has yet to end.
+const leaving = -1
+
+// SetFill records how much of its watermarks the backlog of a loose subscription uses. All loose subscriptions together may be as
+// full as one. Beyond that, SetFill evicts the fullest. It is called under the lock of the subscription's address, and reports whether
+// that subscription stays.
+func (r *Roster) SetFill(e *Entry, fill int64) (stays bool) {
+	old := e.fill.Load()
+	if old == leaving || !e.fill.CompareAndSwap(old, fill) {
+		return false
+	}
+	if r.fill.Add(fill-old) < Full {
+		return true
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for r.fill.Load() >= Full && len(r.loose) > 0 {
+		fullest := slices.MaxFunc(r.loose, func(a, b *Entry) int { return cmp.Compare(a.fill.Load(), b.fill.Load()) })
+		if fill >= fullest.fill.Load() && e.fill.Load() != leaving {
+			fullest = e
+		}
+		r.evict(fullest)
+	}
+	return e.fill.Load() != leaving
+}
+
+func (r *Roster) evict(e *Entry) {
+	r.loose = without(r.loose, e)
+	r.fill.Add(-max(e.fill.Swap(leaving), 0))
+	e.Evict()
 }
 
 func without(list []*Entry, e *Entry) []*Entry {
@@ -122,7 +162,8 @@ func (r *Roster) All() map[string]View {
 	return all
 }
 
-// Namesakes returns the durable subscriptions that have the tenant, name and client ID of s. Those without a worker come first.
+// Namesakes returns the durable subscriptions that have the tenant, name and client ID of s. Those without a worker come first,
+// except that closed ones, which another may have replaced, come last.
 func (r *Roster) Namesakes(s *subscription.Spec) (found []subscription.Spec) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -133,7 +174,7 @@ func (r *Roster) Namesakes(s *subscription.Spec) (found []subscription.Spec) {
 }
 
 func absentFirst(a, b *Entry) int {
-	if d := int(a.view.Known&Present) - int(b.view.Known&Present); d != 0 {
+	if d := int(a.view.Known&(Present|Closed)) - int(b.view.Known&(Present|Closed)); d != 0 {
 		return d
 	}
 	return strings.Compare(a.Name, b.Name)

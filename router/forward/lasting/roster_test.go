@@ -3,9 +3,12 @@ package lasting
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"sluice/router/address/subscription"
+	"sluice/router/wire"
 )
 
 func TestRoster_EvictsTheOldestLooseSubscription(t *testing.T) {
@@ -17,6 +20,27 @@ func TestRoster_EvictsTheOldestLooseSubscription(t *testing.T) {
 	}
 	if !slices.Equal(evicted, []int{0, 1}) {
 		t.Errorf("evicted %v", evicted)
+	}
+}
+
+func TestRoster_EvictsTheFullestWhenAllTogetherAreFull(t *testing.T) {
+	var r Roster
+	var evicted []int
+	entries := make([]*Entry, 101)
+	for i := range entries {
+		entries[i] = &Entry{Name: fmt.Sprint(i), Spec: &subscription.Spec{}, Evict: func() { evicted = append(evicted, i) }}
+		r.Set(entries[i], View{Known: Exists}, true)
+		r.SetFill(entries[i], Full/1000)
+	}
+	if !r.SetFill(entries[7], Full*8/10) || len(evicted) > 0 {
+		t.Fatalf("quiet subscriptions have left no room for a busy one; evicted %v", evicted)
+	}
+	if !r.SetFill(entries[8], Full*2/10) || !slices.Equal(evicted, []int{7}) {
+		t.Fatalf("evicted %v in place of the fullest", evicted)
+	}
+	r.Set(entries[8], View{Known: Exists | Present}, false)
+	if !r.SetFill(entries[9], Full*8/10) || r.SetFill(entries[9], Full) || !slices.Equal(evicted, []int{7, 9}) {
+		t.Errorf("after a worker has returned, evicted %v", evicted)
 	}
 }
 
@@ -38,6 +62,21 @@ func TestRoster_FindsDurableNamesakes(t *testing.T) {
 	r.Set(absent, View{}, false)
 	if got := r.Namesakes(present.Spec); len(got) != 1 || r.Known(absent.Name) != 0 {
 		t.Errorf("after one has ended: %+v", got)
+	}
+}
+
+// A router of 0.9 reads the number as eight bits, and ignores the key if that fails.
+func TestKey_EveryStatus(t *testing.T) {
+	spec := subscription.Spec{Share: "s", Address: "t/#"}
+	for status := range Status(1 << facts) {
+		key := Key(spec.Name(), status)
+		if s, got, ok := ParseKey(key); !ok || s != spec || got != status {
+			t.Fatalf("%q is read as %b, want %b", key, got, status)
+		}
+		number, _, _ := strings.Cut(strings.TrimPrefix(key, wire.KeyLasting), "/")
+		if old, err := strconv.ParseUint(number, 10, 8); err != nil || Status(old) != status&0xff {
+			t.Fatalf("0.9 reads %q as %b (%v)", key, old, err)
+		}
 	}
 }
 

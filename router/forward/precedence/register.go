@@ -77,9 +77,12 @@ func (r *Register) recordOf(address string) record {
 // unknown stands for the claims that a router which is joining has yet to learn of.
 var unknown = Claim{Groups: All, Rank: links.Unranked - 1}
 
-// Others returns the claims of the other routers for an address. The caller must not modify the result.
+// Known returns the claims of the other routers for an address. The caller must not modify the result.
+func (r *Register) Known(address string) []Claim { return r.recordOf(address).others }
+
+// Others is like Known, but adds a claim for all jobs while the router is joining.
 func (r *Register) Others(address string) []Claim {
-	others := r.recordOf(address).others
+	others := r.Known(address)
 	if r.joining.Load() {
 		return append(slices.Clip(others), unknown)
 	}

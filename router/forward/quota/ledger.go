@@ -71,6 +71,13 @@ func (l *Ledger) NamedFull() bool {
 	return limit > 0 && l.namedBytes.Load() >= limit
 }
 
+// HasRoomForRemoteNamed reports whether an edge router may learn a further subscription from its interior router. Those leave a
+// quarter of the total NamedBytes to its own clients.
+func (l *Ledger) HasRoomForRemoteNamed() bool {
+	limit := l.namedLimit()
+	return limit == 0 || l.namedBytes.Load() < limit/4*3
+}
+
 // namedLimit leaves half of the pool to connections and messages.
 func (l *Ledger) namedLimit() int64 { return l.pool.Limit() / 2 }
 

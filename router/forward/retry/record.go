@@ -72,6 +72,9 @@ func (t *Record) State() State {
 	return t.state
 }
 
+// Tried returns for how long the message has been failing.
+func (t *Record) Tried() time.Duration { return t.history.Tried }
+
 // Offering implements links.RetryRecord.
 func (t *Record) Offering() bool { return t.state == Open }
 

@@ -10,6 +10,8 @@ type Settings struct {
 	WorkQueue bool
 	// SingleActive gives all messages to one receiver in the mesh. It comes with WorkQueue.
 	SingleActive bool
+	// Exclusive says that the address is a named subscription that admits one worker at a time. No configuration sets it.
+	Exclusive bool
 	// Groups sends one job of each message group at a time. It comes with WorkQueue, at a balanced address.
 	Groups bool
 	// AcceptQueued makes a work queue accept a job on arrival.
@@ -35,7 +37,10 @@ func (s *Settings) RetriesLosses() bool { return s.Redeliver || s.WorkQueue }
 func (s *Settings) RestoresOrder() bool { return s.WorkQueue || s.Outlasts }
 
 // OrdersJobs reports whether a job must not overtake an earlier one, of the whole queue or of its message group.
-func (s *Settings) OrdersJobs() bool { return s.WorkQueue && (s.SingleActive || s.Groups) }
+func (s *Settings) OrdersJobs() bool { return s.WorkQueue && (s.IsSerial() || s.Groups) }
+
+// IsSerial reports whether the address has one worker at a time, and a job that fails or comes back goes ahead of all later ones.
+func (s *Settings) IsSerial() bool { return s.SingleActive || (s.Exclusive && !s.Groups) }
 
 // AcceptsOnArrival reports whether the address accepts the jobs of clients in place of a worker. Clients then get credit while
 // it has no worker.
@@ -49,11 +54,12 @@ const (
 	NoSubscription Subscription = iota
 	Unnamed                     // it has no name, and ends when its link detaches; also used for the address of a topic itself
 	Shared                      // it has a name, and is neither durable nor declared in the configuration
-	Durable                     // it has a name, and is durable or declared in the configuration
+	Durable                     // it has a name, and is durable, but is not declared
+	Declared                    // it has a name, and the configuration of some router declares it
 )
 
 // IsNamed reports whether the subscription has a name, and is therefore a work queue.
-func (s Subscription) IsNamed() bool { return s == Shared || s == Durable }
+func (s Subscription) IsNamed() bool { return s >= Shared }
 
 // An Address describes an address at one moment. It is made for each message, and stays in registers only up to four fields.
 type Address struct {

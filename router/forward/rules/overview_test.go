@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"text/tabwriter"
+	"time"
 
 	"sluice/links/settle"
 )
@@ -26,13 +27,15 @@ func overviewRow(r Rules) string {
 	keep := r.Keep(Attempt{Complete: true, Protectable: isClient, SpareMemory: true})
 	wait := r.Wait(Unroutable{Subscribed: true, Held: isClient && r.Holds(), FromEdge: r.From.Peer == Router})
 	var retry string
-	switch period := r.RetryPeriod(Failing{Unattended: r.From.Accepted, ForBroker: r.Address == waypoint}); {
+	switch period := r.RetryPeriod(Retried{Unattended: r.From.Accepted, ForBroker: r.Address == waypoint}); {
 	case !keep.Covers(settle.AfterRefusal):
 		retry = "-"
 	case period == 0:
 		retry = "a few times"
 	case period == Forever:
 		retry = "for ever"
+	case period < time.Minute:
+		retry = fmt.Sprint(period.Seconds(), " seconds")
 	default:
 		retry = fmt.Sprint(period.Minutes(), " minutes")
 	}
@@ -74,6 +77,8 @@ func TestOverview(t *testing.T) {
 	add("messageGroups", grouped, client, router, broker)
 	add("shared subscription", shared, publisher, router, accepted)
 	add("durable subscription", durable, publisher, router, accepted)
+	add("exclusive subscription", exclusive, publisher, router)
+	add("declared subscription", declared, publisher, router, accepted)
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	if _, err := fmt.Fprintln(w, "ADDRESS\tSENDER\tKEPT FOR\tWAITS\tACCEPTED\tRETRIED\tIN THE END\n"+strings.Join(rows, "\n")); err != nil {
 		t.Fatal(err)

@@ -53,7 +53,7 @@ type Attempt struct {
 }
 
 // Keep returns the events for which a message is kept after it has been sent. Unsettled jobs need no limit on their number,
-// because the credit of their senders is one.
+// because the credit of their senders bounds it.
 func (r Rules) Keep(m Attempt) settle.Keep {
 	// Routers send streamed multicasts in an agreed sequence, which a second attempt at a subscription would break.
 	job := r.WorkQueue && r.From.Peer != Broker && (m.Complete || !r.Subscription.IsNamed())
@@ -81,6 +81,7 @@ func (r Rules) Keep(m Attempt) settle.Keep {
 // Unroutable describes a message for which its address has no destination.
 type Unroutable struct {
 	Subscribed bool // its named subscription still exists
+	Loose      bool // that subscription is absent, and only the publisher's router can accept the message for it
 	Unwanted   bool // no filter selects it
 	Undecided  bool // the filter of its subscription is too costly for this router to evaluate
 	// AwaitsUplink says that the subscription has workers behind this edge router's uplink, whose link is not attached yet.
@@ -130,7 +131,7 @@ func (r Rules) Wait(m Unroutable) Wait {
 		return WaitForSuccessor
 	case from.Peer != Router:
 		return WaitForReceiver
-	case r.SingleActive && m.FromEdge && !m.Settled: // later jobs could overtake it on its way back
+	case r.IsSerial() && m.FromEdge && !m.Settled && !m.Loose: // later jobs could overtake it on its way back
 		return WaitUnlessSentBack
 	}
 	return WaitForSuccessor
@@ -160,18 +161,21 @@ func (r Rules) Acceptance(handedOver bool) Acceptance {
 const (
 	// DefaultRetry is the time for which a failing job is retried if its queue does not set retrySeconds.
 	DefaultRetry = 5 * time.Minute
+	// BriefRetry is the time for which a failing event may hold up others at a durable subscription that is not declared: its
+	// publisher, and the later events if the subscription is exclusive. It outlasts the failover of a worker's database.
+	BriefRetry = 15 * time.Second
 	// Forever is a time that only the ttl of a message ends.
 	Forever = time.Duration(math.MaxInt64)
 )
 
-// Failing describes a message whose attempts fail.
-type Failing struct {
+// Retried describes a message whose attempts fail.
+type Retried struct {
 	Unattended bool // no sender would send it again
 	ForBroker  bool // its address is a waypoint, whose messages pass through a broker
 }
 
 // RetryPeriod returns for how long a message is retried if it keeps failing. For 0, it gets only the minimum number of attempts.
-func (r Rules) RetryPeriod(m Failing) time.Duration {
+func (r Rules) RetryPeriod(m Retried) time.Duration {
 	switch {
 	case r.Subscription == Shared: // its failing job holds up a publisher, and with it all other subscribers
 		return 0
@@ -181,6 +185,8 @@ func (r Rules) RetryPeriod(m Failing) time.Duration {
 		return time.Duration(r.RetrySeconds) * time.Second
 	case r.DeadLetter == "" && (r.From.DeadLetter || m.Unattended): // giving it up would lose it
 		return Forever
+	case r.Subscription == Durable:
+		return BriefRetry
 	}
 	return DefaultRetry
 }

@@ -24,6 +24,8 @@ var (
 	deadLettered = queueWith(Settings{DeadLetter: "dead"})
 	shared       = Address{Settings: workQueue.Settings, Subscription: Shared}
 	durable      = Address{Settings: workQueue.Settings, Subscription: Durable}
+	exclusive    = Address{Settings: queueWith(Settings{Exclusive: true}).Settings, Subscription: Durable}
+	declared     = Address{Settings: workQueue.Settings, Subscription: Declared}
 )
 
 func queueWith(s Settings) Address {
@@ -47,7 +49,7 @@ func every[T any](f func(T)) {
 	values := map[reflect.Type][]any{
 		reflect.TypeFor[bool]():         {false, true},
 		reflect.TypeFor[Peer]():         {Client, Service, Router, Broker},
-		reflect.TypeFor[Subscription](): {NoSubscription, Unnamed, Shared, Durable},
+		reflect.TypeFor[Subscription](): {NoSubscription, Unnamed, Shared, Durable, Declared},
 		reflect.TypeFor[uint32]():       {uint32(0), uint32(7)},
 		reflect.TypeFor[string]():       {"", "dead"},
 		reflect.TypeFor[*Settings]():    {(*Settings)(nil)},
@@ -302,20 +304,22 @@ func TestAcceptance(t *testing.T) {
 func TestRetryPeriod(t *testing.T) {
 	limited := queueWith(Settings{RetrySeconds: 7})
 	limitedShared := Address{Settings: limited.Settings, Subscription: Shared}
-	attended, unattended := Failing{}, Failing{Unattended: true}
+	attended, unattended := Retried{}, Retried{Unattended: true}
 	for name, c := range map[string]struct {
 		Rules
-		m    Failing
+		m    Retried
 		want time.Duration
 	}{
-		"a job whose sender waits":         {Rules{workQueue, client}, attended, 5 * time.Minute},
-		"a job that nobody would resend":   {Rules{workQueue, accepted}, unattended, Forever},
-		"unless it becomes a dead letter":  {Rules{deadLettered, accepted}, unattended, 5 * time.Minute},
-		"or the queue sets a limit":        {Rules{limited, accepted}, unattended, 7 * time.Second},
-		"a dead letter":                    {Rules{workQueue, deadLetter}, attended, Forever},
-		"a dead letter for a broker":       {Rules{limited, deadLetter}, Failing{ForBroker: true}, Forever},
-		"an event of a durable subscriber": {Rules{durable, publisher}, attended, 5 * time.Minute},
-		"an event that is merely shared":   {Rules{limitedShared, publisher}, unattended, 0},
+		"a job whose sender waits":           {Rules{workQueue, client}, attended, 5 * time.Minute},
+		"a job that nobody would resend":     {Rules{workQueue, accepted}, unattended, Forever},
+		"unless it becomes a dead letter":    {Rules{deadLettered, accepted}, unattended, 5 * time.Minute},
+		"or the queue sets a limit":          {Rules{limited, accepted}, unattended, 7 * time.Second},
+		"a dead letter":                      {Rules{workQueue, deadLetter}, attended, Forever},
+		"a dead letter for a broker":         {Rules{limited, deadLetter}, Retried{ForBroker: true}, Forever},
+		"an event of a durable subscriber":   {Rules{durable, publisher}, attended, 15 * time.Second},
+		"one whose publisher would not hear": {Rules{durable, accepted}, unattended, Forever},
+		"an event of a declared subscriber":  {Rules{declared, publisher}, attended, 5 * time.Minute},
+		"an event that is merely shared":     {Rules{limitedShared, publisher}, unattended, 0},
 	} {
 		if got := c.RetryPeriod(c.m); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)

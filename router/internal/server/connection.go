@@ -421,7 +421,10 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 		}
 		if p, is := to.(*admission.Client); is && c.Role == config.RoleRouteContainer && !announcesClose(open) {
 			relay.Meet(conn, open)
-			c.onContainer(&containers.Container{Connection: c.ID, ID: h.Container, Name: c.via, Conn: c.Driver.Conn(), Do: c.Driver.Do, Terms: p.Terms(), Access: h})
+			c.onContainer(&containers.Container{
+				Connection: c.ID, ID: h.Container, Name: c.via, Dialled: c.Connector != nil,
+				Conn: c.Driver.Conn(), Do: c.Driver.Do, Terms: p.Terms(), Access: h,
+			})
 		}
 		if onOpen != nil {
 			onOpen()

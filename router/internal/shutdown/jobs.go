@@ -176,7 +176,7 @@ func (r *rescue) observe(a *forward.Address, now time.Time) (*queue, situation) 
 		nearlyOnTime: q.queued+q.held <= ((1 + 3*q.allowed) / 4).of(q.peak),
 		progress:     q.queued+q.held+q.setAside+q.offers.gone() < q.peak,
 		leaving:      q.isLeaving(),
-		ordered:      rule.SingleActive || rule.Groups,
+		ordered:      rule.IsSerial() || rule.Groups,
 		grouped:      rule.Groups,
 		outranked:    jobs.Outranked,
 		nearest:      rule.Distribution == forward.Closest,

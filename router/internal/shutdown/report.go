@@ -19,13 +19,12 @@ import (
 const maxLoggedAddresses = 10
 
 // report logs how many jobs were handed over, became dead letters or are lost. It then logs the total number of other
-// undelivered messages, and the addresses that have the most. It returns the number of jobs that are lost or have no outcome,
-// without those of subscriptions that are merely shared.
+// undelivered messages, and the addresses that have the most. It returns the number of jobs that are lost or have no outcome.
 func (s *shutdown) report() (lostJobs int) {
 	s.jobs.logSaved(s.Log)
-	lost, unsettled, merelyShared := s.jobs.dropRest(s.Log)
+	lost, unsettled := s.jobs.dropRest(s.Log)
 	s.logUndelivered(unsettled)
-	return sum(lost) + sum(unsettled) - merelyShared
+	return sum(lost) + sum(unsettled)
 }
 
 // logUndelivered logs the undelivered messages other than the given unsettled jobs.
@@ -65,20 +64,13 @@ func (r *rescue) logSaved(log *zerolog.Logger) {
 }
 
 // dropRest drops the jobs that are still queued, and logs for each queue how many jobs are lost, and how many have no outcome
-// from their worker, which may yet process them. It returns both by the names of the queues, and how many of all these jobs belong
-// to subscriptions that are neither durable nor declared.
-func (r *rescue) dropRest(log *zerolog.Logger) (lost, unsettled map[string]int, merelyShared int) {
+// from their worker, which may yet process them. It returns both by the names of the queues.
+func (r *rescue) dropRest(log *zerolog.Logger) (lost, unsettled map[string]int) {
 	lost = make(map[string]int)
 	unsettled = make(map[string]int)
-	count := func(counts map[string]int, a links.Address, n int) {
-		counts[queueName(a)] += n
-		if a.(*forward.Address).Control().IsMerelyShared() {
-			merelyShared += n
-		}
-	}
-	drop := func(a *forward.Address) { count(lost, a, a.Control().DropJobs()) }
+	drop := func(a *forward.Address) { lost[queueName(a)] += a.Control().DropJobs() }
 	r.state.Shared.Table.Active(drop)
-	CountUnsettledJobs(r.state, func(a links.Address, n int) { count(unsettled, a, n) })
+	CountUnsettledJobs(r.state, func(a links.Address, n int) { unsettled[queueName(a)] += n })
 	r.state.Shared.Table.Active(drop) // workers may have returned some meanwhile
 	for a, q := range r.queues {
 		name := queueName(a)
@@ -90,7 +82,7 @@ func (r *rescue) dropRest(log *zerolog.Logger) (lost, unsettled map[string]int, 
 		"jobs are lost at shutdown: no worker or reader of dead letters took them in time, and no sender will resend them")
 	logCounts(log.Error, "unsettled", unsettled,
 		"jobs have no outcome at shutdown: they are lost unless the receivers that have them finish them")
-	return lost, unsettled, merelyShared
+	return lost, unsettled
 }
 
 func sum(counts map[string]int) (total int) {

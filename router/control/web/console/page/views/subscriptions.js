@@ -79,10 +79,16 @@ function endsIn(s) {
   return s.lifetime === "declared" ? "never" : "not while the uplink is down";
 }
 
+/** @param {Entity} s */
+function kindOf(s) {
+  if (s.closed) return "closed";
+  return s.exclusive && s.lifetime === "durable" ? "exclusive" : s.lifetime ?? s.kind;
+}
+
 /** @type {import("../types.js").Column[]} */
 export const subscriptionColumns = [
   { title: "Address", order: ["address"], value: (s) => s.address, show: (s) => linkTo("addresses", s.address) },
-  { title: "Kind", order: ["kind", "lifetime"], value: (s) => s.lifetime ?? s.kind },
+  { title: "Kind", order: ["kind", "lifetime"], value: kindOf },
   { title: "Subscriber", order: ["share", "container"], value: (s) => s.share ?? fullName(s.client), show: (s) => s.share ?? peerLink(s.connection, s.client) },
   { title: "Filter", order: ["filter"], value: (s) => s.filter, show: (s) => [s.filter && h("code", {}, s.filter), s.noLocal ? " no-local" : !s.filter && "–"] },
   { title: "Receivers", order: ["receiverCount"], value: (s) => s.receiverCount, numeric: true },

@@ -19,6 +19,9 @@ var (
 	firstGroupSeed = flag.Int("groups.first", 0, "first seed of TestRandomGroups")
 )
 
+// busyDispatcherSeed sends a large job to a dispatcher whose own worker has no credit. The job must not travel back and forth.
+const busyDispatcherSeed = 620
+
 // sendGroups sends n jobs of a few groups, some of which are large, urgent or without a group.
 func sendGroups(s *sender, rng *rand.Rand, to string, n int) {
 	for range n {
@@ -67,7 +70,14 @@ type groupRun struct {
 // TestRandomGroups checks the order of each producer's jobs through every fault, and that the jobs of a group overlap only in the
 // cases that the guide names.
 func TestRandomGroups(t *testing.T) {
-	for seed := *firstGroupSeed; seed < *firstGroupSeed+*groupSeeds; seed++ {
+	var seeds []int
+	for i := range *groupSeeds {
+		seeds = append(seeds, *firstGroupSeed+i)
+	}
+	if *firstGroupSeed == 0 && !slices.Contains(seeds, busyDispatcherSeed) {
+		seeds = append(seeds, busyDispatcherSeed)
+	}
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(uint64(seed), 0))
 			g := &groupRun{rng: rng, target: parcels, source: parcels, timesOut: rng.IntN(3) == 0, restarted: map[*bubble.Router]bool{}}

@@ -268,6 +268,20 @@ func TestFanOut_StalledTopicDoesNotStopAnother(t *testing.T) {
 	})(t)
 }
 
+// A worker that attaches during an outage cannot displace the previous one until the routers meet again.
+func TestDurable_OneWorkerStaysAfterAnOutage(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		m := bubble.NewMesh(t, topicOptions, "A")
+		hub, site := m.Router("A"), m.AddEdge(topicOptions, "E")
+		workers := []*Peer{subscribeDurably(hub, "t/a"), subscribeDurably(site, "t/a")}
+		site.Join(hub)
+		wait(20)
+		if stolen := len(workers[0].All("detach ~amqp:link:stolen")) + len(workers[1].All("detach ~amqp:link:stolen")); stolen != 1 {
+			t.Errorf("%d of the two workers have been detached", stolen)
+		}
+	})(t)
+}
+
 func TestDurable_RefusedLinkDisplacesNoWorker(t *testing.T) {
 	onTopicPaths(t, topicOptions, func(p topicPath) {
 		worker, next, a := subscribeDurably(p.far, "t/a"), p.near.Connect("client"), Receiving("sub", 0, "t/a")

@@ -224,6 +224,27 @@ func TestMembers_SecondExclusiveWorker(t *testing.T) {
 	}
 }
 
+// Neither router knows of the other's worker when it admits its own.
+func TestMembers_SimultaneousExclusiveWorkers(t *testing.T) {
+	onRouterPaths(t, nil, func(r *run) {
+		var workers []*worker
+		for _, at := range []site{r.near, r.far} {
+			workers = append(workers, r.workerOn(r.dial("client", at, config.RoleNormal).begin(0, false, sessionWindow).attach(exclusiveRow.attach()), 5, 0))
+		}
+		r.sleep(20 * time.Second)
+		winner, loser := workers[0], workers[1]
+		if !winner.open() {
+			winner, loser = loser, winner
+		}
+		if !winner.open() || loser.cause == nil || loser.cause.Condition != amqp.CondStolen {
+			r.Fatalf("the links have ended with %v and %v", winner.cause, loser.cause)
+		}
+		r.readySender(r.near, event).send(20)
+		r.sleep(10 * time.Second)
+		r.wantSequence(winner.received, 20)
+	})
+}
+
 // A failing event holds back the later ones of an exclusive subscription, but only briefly.
 func TestMembers_ExclusiveOrderAndAFailingEvent(t *testing.T) {
 	for failure, outcome := range map[time.Duration]messaging.StateKind{5 * time.Second: messaging.StateAccepted, time.Hour: messaging.StateRejected} {

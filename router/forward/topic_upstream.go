@@ -41,9 +41,17 @@ func (p *batchRouter) publishUpstream(a *Address, x *upstreamFeed, batch []*link
 		if d.Upload().Active() {
 			x.setStallTimeout(d.Upload(), p.name)
 		}
-		if d.Job().IsHandedOver() {
+		p.measureFanOut()
+		reason := p.backlogAhead(x.Topics, p.name, d).reason()
+		if reason == "" {
+			reason = p.reasonToWait(a, d)
+		}
+		switch {
+		case reason != "":
+			p.newBacklog(a, reason).add(p, a, []*links.Delivery{d})
+		case d.Job().IsHandedOver():
 			p.publishHandedOver(d)
-		} else {
+		default:
 			p.publishOne(a, d, d.ClaimsTopic(), len(p.filtered) > 0)
 		}
 	}
@@ -68,6 +76,7 @@ func (p *batchRouter) publishHandedOver(d *links.Delivery) {
 		return
 	}
 	d.DropTopicClaim()
+	p.countFanOut(len(to) - len(p.plain))
 	fork(d, len(to), mayWait)
 	p.redirect(d, to[0])
 	p.flushPublishedBatch()

@@ -246,6 +246,52 @@ func TestFanOut_AbsentCrowdOnlySlowsItsPublishers(t *testing.T) {
 	})(t)
 }
 
+// The same holds for events that reach their topic through an exchange, or as the jobs of a tenant's edge router.
+func TestFanOut_AbsentCrowdSlowsIndirectPublishers(t *testing.T) {
+	const subscriptions, publishers, count = 300, 4, 250
+	crowded := func(o bubble.Options, topic string) bubble.Options {
+		o.MemoryLimit = 64 << 20
+		for i := range subscriptions {
+			o.Addresses = append(slices.Clip(o.Addresses), config.Address{Pattern: fmt.Sprintf("$share/s%d/%s", i, topic), MessageGroups: true})
+		}
+		return o
+	}
+	exchange := crowded(topicOptions, "t/a")
+	exchange.Exchanges = []config.Exchange{{Name: "x", Address: "in", Alternate: "t/a"}}
+	for name, start := range map[string]func(t *testing.T) (from, to *bubble.Router, target string){
+		"exchange": func(t *testing.T) (_, _ *bubble.Router, _ string) {
+			r := bubble.New(t, exchange)
+			return r, r, "in"
+		},
+		"remote exchange": func(t *testing.T) (_, _ *bubble.Router, _ string) {
+			m := bubble.NewMesh(t, bubble.Options{}, "A")
+			r := m.Add(exchange, "B")
+			m.Line()
+			return m.Router("A"), r, "in"
+		},
+		"upstream subscription": func(t *testing.T) (_, _ *bubble.Router, _ string) {
+			m := bubble.NewMesh(t, crowded(providerOptions(), "*/t/#"), "provider")
+			shop := m.AddEdge(topicOptions, "shop")
+			shop.Join(m.Router("provider"))
+			return shop, m.Router("provider"), "t/a"
+		},
+	} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			from, to, target := start(t)
+			wait(11)
+			n := &filterNet{to.Mesh(), t, from, to}
+			for range publishers {
+				publishAll(n.session(from).MustSender(target, rawclient.SenderOptions{}), 20*count, 10)
+			}
+			wait(5)
+			if pool := to.Memory(); pool.InUse()+pool.Charged() > pool.Limit() || pool.Charged() < pool.Limit()/16 || lostMessages(to) > 0 {
+				t.Errorf("%d of %d bytes are used, and %d events are lost", pool.InUse()+pool.Charged(), pool.Limit(), lostMessages(to))
+			}
+			n.wantNewcomer(to, to, "other", "other")
+		}))
+	}
+}
+
 // A subscriber that has stopped uses up its publisher's memory for fan-outs, but the connection's other links go on.
 func TestFanOut_StalledTopicDoesNotStopAnother(t *testing.T) {
 	bubbles(func(t *testing.T) {

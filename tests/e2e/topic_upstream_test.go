@@ -17,7 +17,7 @@ import (
 
 const auditAll = "$share/audit/*/t/#"
 
-func newProvider(t *testing.T) (*bubble.Mesh, *bubble.Router) {
+func providerOptions() bubble.Options {
 	o := bubble.Options{Addresses: []config.Address{{Pattern: "*/t/#", Distribution: config.Topic}}}
 	o.Vhosts = shopRules(true, "*")
 	o.Vhosts[1].Hostname, o.Vhosts[1].Tenant = "acme", true
@@ -31,7 +31,11 @@ func newProvider(t *testing.T) (*bubble.Mesh, *bubble.Router) {
 			}
 		}
 	}
-	m := bubble.NewMesh(t, o, "provider")
+	return o
+}
+
+func newProvider(t *testing.T) (*bubble.Mesh, *bubble.Router) {
+	m := bubble.NewMesh(t, providerOptions(), "provider")
 	return m, m.Router("provider")
 }
 

@@ -216,7 +216,7 @@ func (m *Mesh) finish() {
 		c.Cut()
 	}
 	for _, r := range m.routers {
-		r.Inside().Shared.Table.All(func(a *forward.Address) { a.Control().EndWaits() })
+		r.Inside().Shared.Table.EndWaits()
 		if n := r.Inside().Network; n != nil && len(r.done) > 0 {
 			n.Leave() // a router that has stopped withdraws no routes by itself
 		}

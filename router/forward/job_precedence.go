@@ -120,9 +120,11 @@ func (a lockedAddress) claimsToAwait(now int64) []precedence.Claim {
 	if !a.keepsOrder() || (c != nil && c.waived) {
 		return nil
 	}
-	others := a.register().Known(a.Key)
-	if a.SingleActive || a.Groups { // the events of an exclusive subscription have already waited at their topic (links.Startup)
+	var others []precedence.Claim
+	if a.SingleActive || a.Groups {
 		others = a.register().Others(a.Key)
+	} else { // the events of an exclusive subscription have already waited at their topic (links.Startup)
+		others = a.register().Known(a.Key)
 	}
 	if c == nil && len(others) == 0 {
 		return nil

@@ -269,7 +269,7 @@ func TestBlankFiltersAreNotRequested(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := s.request(new(goamqp.ReceiverOptions))
-	sameValues(t, "attach", []any{0, "alarms|global-volatile1", []string{"topic", "shared", "global"}, []string{"SHARED-SUBS"}},
+	sameValues(t, "attach", []any{0, "alarms|global", []string{"topic", "shared", "global"}, []string{"SHARED-SUBS"}},
 		[]any{len(o.Filters), o.Name, o.SourceCapabilities, o.DesiredCapabilities})
 }
 

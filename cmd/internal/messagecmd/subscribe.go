@@ -45,12 +45,11 @@ func (s subscription) request(o *goamqp.ReceiverOptions) *goamqp.ReceiverOptions
 		o.Filters = append(o.Filters, goamqp.NewLinkFilter("sql-filter", sqlFilterCode, s.sql))
 	}
 	if s.share != "" {
-		o.Name = s.share + "|global-volatile1"
+		o.Name = s.share + "|global" // without the suffix "-volatile1" of JMS, with which the subscription would end with its last worker
 		o.SourceCapabilities = []string{"topic", "shared", "global"}
 		o.DesiredCapabilities = []string{"SHARED-SUBS"}
 	}
 	if s.durable {
-		o.Name = s.share + "|global"
 		o.SourceDurability = goamqp.DurabilityUnsettledState
 		o.SourceExpiryPolicy = goamqp.ExpiryPolicyNever
 	}

@@ -112,7 +112,7 @@ func (a lockedAddress) waitsWithoutReceiver(d *links.Delivery) bool {
 		Subscribed:   a.isSubscribed(),
 		Loose:        a.named().isLoose(),
 		Unwanted:     d.Audience == noReceivers,
-		Undecided:    d.Audience == undecided && a.SharedFilter() != nil,
+		Undecided:    a.isUndecidable(d),
 		AwaitsUplink: r.From.Event && a.awaitsUplinkLink(),
 		Held:         a.holds(d),
 		Settled:      d.Settled(),

@@ -1,12 +1,14 @@
 package e2e
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"sluice/amqp"
 	. "sluice/amqp/amqptest"
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
@@ -338,4 +340,50 @@ func TestDurable_RefusedLinkDisplacesNoWorker(t *testing.T) {
 		wantFrames(next, "detach", 1)
 		wantFrames(worker, "detach", 0)
 	})
+}
+
+// An absent subscription cannot know whether it has to keep such an event.
+func TestShared_TooCostlyFilterRejectsWhileAbsent(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, topicOptions)
+		worker, a := r.Connect("worker"), Receiving("w", 0, "$share/s/t/a")
+		withSelector("k LIKE '%" + strings.Repeat("a_", 1000) + "b%'").Attach(a)
+		worker.Attach(a)
+		wait(1)
+		worker.Drop()
+		wait(1)
+		out := (&filterNet{Mesh: r.Mesh(), t: t}).session(r).MustSender("t/a", rawclient.SenderOptions{})
+		publishEvents(t, out, strings.Repeat("a", 59000)+"bb")
+		if got := out.Result(); got.Rejected != 1 {
+			t.Errorf("the publisher has heard %+v", got)
+		}
+	})(t)
+}
+
+// A publisher's own delivery-count says nothing about the attempts of the subscription.
+func TestDurable_RedeliveredEventKeepsItsPlace(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		m := bubble.NewMesh(t, topicOptions, "A", "B").Line()
+		worker, a := m.Router("B").Connect("worker"), Receiving("sub", 0, "t/a")
+		a.Source.Durable, a.Source.ExpiryPolicy = 2, "never"
+		worker.Attach(a)
+		worker.Write(Flow(0, 0, 1))
+		wait(2)
+		publishOn(m.Router("A").Connect("out"), "t/a").send(false,
+			&messaging.Message{Header: &messaging.Header{DeliveryCount: 9}, Body: "first"}, &messaging.Message{Body: "second"})
+		var attempts uint32
+		for range 100 {
+			time.Sleep(100 * time.Millisecond)
+			for _, transfer := range worker.All("transfer") {
+				if !bytes.Contains(transfer.Payload, []byte("first")) {
+					t.Fatalf("the event is overtaken after %d attempts", attempts)
+				}
+				worker.Write(Disposition(amqp.RoleReceiver, attempts, attempts, true, messaging.Modified(true, false, nil)), Flow(0, attempts+1, 1))
+				attempts++
+			}
+		}
+		if attempts < 3 {
+			t.Errorf("the event has had only %d attempts", attempts)
+		}
+	})(t)
 }

@@ -67,7 +67,7 @@ var (
 		"durable-share":  {"$share/n/" + event, "l", nil, true, awaited, kept},
 		"shared-durable": jmsDurableRow,
 		"transient":      transientRow,
-		"shared":         {event, "n|1", sharedCapability, false, kept, kept},
+		"shared":         {event, "m|1", sharedCapability, false, kept, kept},
 		"exclusive":      exclusiveRow,
 		"live":           {event, "n", nil, false, discarded, discarded},
 		"declared":       {"$share/declared/" + event, "l", nil, false, awaited, awaited},
@@ -289,6 +289,35 @@ func TestMembers_LiveRejectionBesideANamedSubscription(t *testing.T) {
 				s := r.readySender(r.near, event)
 				s.send(3)
 				r.awaitOutcomes(s, want)
+			})
+		})
+	}
+}
+
+// An event that is too large for an absent shared subscription is rejected, and costs it none of the accepted ones.
+func TestMembers_LargeEventEndsNoAbsentShare(t *testing.T) {
+	for shares, bytes := range map[int]int{1: 17 << 20, 2: 9 << 20} {
+		t.Run(fmt.Sprint(shares), func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: path{routers: []string{"A"}}, size: small}, func(r *run) {
+				rows := []memberRow{memberRows["share"], memberRows["shared"]}[:shares]
+				for _, row := range rows {
+					r.member(r.far, row.attach(), 1).conn.close()
+				}
+				r.sleep(propagation)
+				s := r.readySender(r.near, event)
+				for _, n := range []int{100, bytes, 100} {
+					s.enqueue(1, traits{target: event}.template(n, true))
+					r.sleep(5 * time.Second)
+				}
+				if r.messages[1].outcome != messaging.StateRejected || r.outcomes(messaging.StateAccepted) != 2 {
+					r.Errorf("the large event is %v: %s", r.messages[1].outcome, r.status())
+				}
+				for _, row := range rows {
+					got := r.member(r.far, row.attach(), 5).received
+					if !slices.Contains(got, r.messages[0]) || !slices.Contains(got, r.messages[2]) {
+						r.Errorf("%s has kept only %v", row.source, got)
+					}
+				}
 			})
 		})
 	}

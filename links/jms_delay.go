@@ -1,7 +1,6 @@
 package links
 
 import (
-	"bytes"
 	"time"
 
 	"sluice/amqp"
@@ -42,6 +41,9 @@ func (d *Delivery) hasSchedule() bool {
 	if d.n == 1 || !d.annotationsVary {
 		return ScheduledIn(d.annotationSection())
 	}
+	if !d.notes.mayHaveActiveKeys {
+		return false
+	}
 	section := d.notes.section
 	for _, m := range d.remainingMessages() {
 		annotations, _ := annotationsAt(m.Bytes(), section.from)
@@ -54,7 +56,7 @@ func (d *Delivery) hasSchedule() bool {
 
 // ScheduledIn is like Delivery.Scheduled, for an encoded message-annotations section, which may be empty.
 func ScheduledIn(section []byte) bool {
-	if !bytes.Contains(section, []byte(keyDeliveryPrefix)) {
+	if !containsKey(section, keyDeliveryPrefix, len("x-opt-de")) {
 		return false
 	}
 	dec := encoding.NewDecoder(section)

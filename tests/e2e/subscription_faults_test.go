@@ -250,7 +250,7 @@ func TestFanOut_AbsentCrowdOnlySlowsItsPublishers(t *testing.T) {
 
 // The same holds for events that reach their topic through an exchange, or as the jobs of a tenant's edge router.
 func TestFanOut_AbsentCrowdSlowsIndirectPublishers(t *testing.T) {
-	const subscriptions, publishers, count = 300, 4, 250
+	const subscriptions, publishers, count = 300, 4, 10_000
 	crowded := func(o bubble.Options, topic string) bubble.Options {
 		o.MemoryLimit = 64 << 20
 		for i := range subscriptions {
@@ -283,10 +283,10 @@ func TestFanOut_AbsentCrowdSlowsIndirectPublishers(t *testing.T) {
 			wait(11)
 			n := &filterNet{to.Mesh(), t, from, to}
 			for range publishers {
-				publishAll(n.session(from).MustSender(target, rawclient.SenderOptions{}), 20*count, 10)
+				publishAll(n.session(from).MustSender(target, rawclient.SenderOptions{}), count, 10)
 			}
 			wait(5)
-			if pool := to.Memory(); pool.InUse()+pool.Charged() > pool.Limit() || pool.Charged() < pool.Limit()/16 || lostMessages(to) > 0 {
+			if pool := to.Memory(); pool.Short() || pool.Charged() < pool.Limit()/16 || lostMessages(to) > 0 {
 				t.Errorf("%d of %d bytes are used, and %d events are lost", pool.InUse()+pool.Charged(), pool.Limit(), lostMessages(to))
 			}
 			n.wantNewcomer(to, to, "other", "other")
@@ -342,22 +342,26 @@ func TestDurable_RefusedLinkDisplacesNoWorker(t *testing.T) {
 	})
 }
 
-// An absent subscription cannot know whether it has to keep such an event.
+// A subscription that accepts events on arrival cannot know whether it has to keep such an event.
 func TestShared_TooCostlyFilterRejectsWhileAbsent(t *testing.T) {
-	bubbles(func(t *testing.T) {
-		r := bubble.New(t, topicOptions)
-		worker, a := r.Connect("worker"), Receiving("w", 0, "$share/s/t/a")
-		withSelector("k LIKE '%" + strings.Repeat("a_", 1000) + "b%'").Attach(a)
-		worker.Attach(a)
-		wait(1)
-		worker.Drop()
-		wait(1)
-		out := (&filterNet{Mesh: r.Mesh(), t: t}).session(r).MustSender("t/a", rawclient.SenderOptions{})
-		publishEvents(t, out, strings.Repeat("a", 59000)+"bb")
-		if got := out.Result(); got.Rejected != 1 {
-			t.Errorf("the publisher has heard %+v", got)
-		}
-	})(t)
+	selector := "k LIKE '%" + strings.Repeat("a_", 1000) + "b%'"
+	queued := config.Address{Pattern: "$share/s/t/a", Selector: selector, AcceptWhen: "queued"}
+	for name, o := range map[string]bubble.Options{"shared": storingOptions(), "declared": storingOptions(queued)} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			r := bubble.New(t, o)
+			worker, a := r.Connect("worker"), Receiving("w", 0, queued.Pattern)
+			withSelector(selector).Attach(a)
+			worker.Attach(a)
+			wait(1)
+			worker.Drop()
+			wait(1)
+			out := (&filterNet{Mesh: r.Mesh(), t: t}).session(r).MustSender("t/a", rawclient.SenderOptions{})
+			publishEvents(t, out, strings.Repeat("a", 59000)+"bb")
+			if got := out.Result(); got.Rejected != 1 {
+				t.Errorf("the publisher has heard %+v", got)
+			}
+		}))
+	}
 }
 
 // A publisher's own delivery-count says nothing about the attempts of the subscription.

@@ -277,6 +277,32 @@ func TestMembers_ExclusiveOrderAndAFailingEvent(t *testing.T) {
 	}
 }
 
+// A pre-settled event is retried for ever, but holds back the later ones only once.
+func TestMembers_ExclusiveOrderAndAnEventThatFailsForEver(t *testing.T) {
+	onRouterPaths(t, nil, func(r *run) {
+		w, done := r.member(r.far, exclusiveRow.attach(), 1), 0
+		w.decide = func() messaging.DeliveryState {
+			if w.pending[0].message.number == 1 {
+				return messaging.Modified(true, false, nil)
+			}
+			done++
+			return messaging.Accepted
+		}
+		s := r.readySender(r.near, event)
+		s.presettled = true
+		s.send(1)
+		r.sleep(2 * queuerules.BriefRetry)
+		for sent := 1; sent <= 30; sent++ {
+			s.send(1)
+			if r.sleep(2 * time.Second); done < sent {
+				r.Fatalf("event %d waits behind the failing one", sent+1)
+			}
+		}
+		w.decide = func() messaging.DeliveryState { return messaging.Accepted }
+		r.sleep(time.Minute)
+	})
+}
+
 func TestMembers_LiveRejectionBesideANamedSubscription(t *testing.T) {
 	for named, want := range map[bool]messaging.StateKind{false: messaging.StateRejected, true: messaging.StateAccepted} {
 		t.Run(fmt.Sprint("named=", named), func(t *testing.T) {

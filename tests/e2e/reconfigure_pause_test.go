@@ -177,8 +177,10 @@ func TestReconfigure_AutoLinkDoesNotReturn(t *testing.T) {
 		wait(3)
 		out := newAnonymousSender(m.at("A"))
 		m.reload(config.Address{Prefix: "q", Distribution: config.Closest})
-		out.Write(With(Transfer(0, 0), out.message("q")))
-		wait(12 + 60) // the message is also held for the next receiver
+		// Any other message of an anonymous sender would also be held for the next receiver.
+		request := &messaging.Message{Properties: &messaging.Properties{To: "q", ReplyTo: "replies"}, Body: "0"}
+		out.Write(With(Transfer(0, 0), encoded(t, request)))
+		wait(12)
 		out.Until("nobody receives", "disposition first=0 settled state=released")
 	})(t)
 }

@@ -1,6 +1,7 @@
 package guarantees
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -38,4 +39,39 @@ func TestLastingCase_TenantEdgeHandsOverJobsOfSeveralTopics(t *testing.T) {
 			r.Errorf("the edge router has lost %d of 4 jobs", lost)
 		}
 	})
+}
+
+// TestLasting cannot tell how much of a pre-settled stream a departed worker was sent. Unless that was all of it, the event goes to
+// the next worker, or its loss is counted.
+func TestLastingCase_PresettledStreamLosesItsWorkerHalfway(t *testing.T) {
+	streams := func(o *bubble.Options) {
+		i := slices.IndexFunc(o.Addresses, func(a config.Address) bool { return a.Prefix == events })
+		o.Addresses[i].WholeBytes = largeEvent / 2
+	}
+	for _, line := range []string{"A", "A-B", "E-A", "A-E"} {
+		t.Run(line, func(t *testing.T) {
+			c := loggedLine(line)
+			c.path.configure, c.size, c.presettled = streams, size{bytes: largeEvent}, true
+			executeWithoutLedger(t, c, func(r *run) {
+				link := r.attach(site{router: r.far.router, window: 2}, memberRows["durable-share"].attach())
+				link.session.throttled = true
+				w := r.workerOn(link, 10, 0)
+				r.sleep(3 * time.Second)
+				r.readySender(r.near, event).send(1)
+				r.await(timeout, "the first frames", func() bool { return w.incoming != nil })
+				r.sleep(propagation)
+				w.conn.abort()
+				r.sleep(propagation)
+				next := r.member(r.far, memberRows["durable-share"].attach(), 10)
+				r.sleep(timeout)
+				var lost uint64
+				for _, router := range r.routers {
+					lost += router.Inside().Shared.Table.Topics.TotalLost()
+				}
+				if len(next.received)+int(lost) != 1 {
+					r.Errorf("the next worker has got %v, and %d losses are counted", next.received, lost)
+				}
+			})
+		})
+	}
 }

@@ -178,6 +178,11 @@ func (l *lastingRun) afterStream(msg *message) bool {
 	return l.streams && slices.ContainsFunc(l.messages[l.first:msg.number], l.isStreamed)
 }
 
+// crossesDeparture reports whether a worker of s has left while the event was on its way, and so may not have read it.
+func (l *lastingRun) crossesDeparture(s *service, msg *message) bool {
+	return slices.ContainsFunc(s.leftAt, func(at time.Time) bool { return !at.Before(msg.sentAt) && at.Sub(msg.sentAt) <= l.propagation() })
+}
+
 // A debt says what a subscription can expect of an event that matches it.
 type debt int
 
@@ -212,9 +217,11 @@ func (l *lastingRun) owed(s *service, msg *message) (debt, string) {
 		return owesNothing, "the upstream subscription may have ended before the event"
 	case ended && (s.kind == liveService || anyCrash || l.flooded || l.afterStream(msg) || s.endedAt.Sub(msg.sentAt) < time.Second):
 		return owesNothing, "the subscription may have ended before the event"
-	case settled && (s.isMerelyShared() || l.isStreamed(msg)) && absent:
+	case settled && l.isStreamed(msg) && l.crossesDeparture(s, msg):
+		return owesNothing, "a streamed event stays pre-settled, and may have been written to a worker that was leaving"
+	case settled && s.isMerelyShared() && absent:
 		if l.faulty || !msg.sentAt.After(s.departedAt.Add(l.propagation())) {
-			return owesNothing, "a pre-settled event stays settled if it is streamed, or its subscription is merely shared"
+			return owesNothing, "a pre-settled event stays settled for a subscription that is merely shared"
 		}
 	}
 	switch {
@@ -349,6 +356,7 @@ func (l *lastingRun) checkOutcome(msg *message) {
 		}
 		owed, _ := l.owed(s, msg)
 		absent := !s.departedAt.IsZero()
+		// A tenant's edge router keeps the job for the upstream subscription, to which the acceptWhen of s does not apply.
 		holds := s.isDurable() || s.kind == declaredService && (!s.acceptsEarly(msg) || l.viaInterior(s, msg.sender))
 		_, failed := s.failing[msg]
 		isOwed = isOwed || owed == owesEvent && s.kind != liveService

@@ -184,6 +184,7 @@ func (l *lastingRun) depart(s *service, w *worker) {
 		how = waysOfLeaving[0]
 	}
 	l.logf("a worker of %s at %s leaves: %s", s.name, w.conn.router.ID, how.name)
+	s.leftAt = append(s.leftAt, time.Now())
 	how.leave(w.link)
 }
 
@@ -192,6 +193,7 @@ func (l *lastingRun) closeLink(s *service, w *worker) {
 	if l.noteDeparture(s); !w.ended {
 		l.logf("a worker of %s at %s closes its link", s.name, w.conn.router.ID)
 		s.mayBeClosed = s.isDurable()
+		s.leftAt = append(s.leftAt, time.Now())
 		w.close()
 	}
 }

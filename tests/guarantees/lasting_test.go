@@ -95,8 +95,9 @@ type routerStop struct {
 
 // A serviceEpisode is what has happened to a service in the current episode.
 type serviceEpisode struct {
-	away       bool      // its workers are not to be replaced
-	departedAt time.Time // when a worker first left, or was lost
+	away       bool        // its workers are not to be replaced
+	departedAt time.Time   // when a worker first left, or was lost
+	leftAt     []time.Time // when workers have ended their links or connections themselves
 	// endedAt is the earliest time at which the subscription may have ended. Nothing is owed to it from then on.
 	endedAt time.Time
 	// resumedAt is when every router knows the subscription again, if the test knows that.

@@ -41,6 +41,34 @@ func TestLastingCase_TenantEdgeHandsOverJobsOfSeveralTopics(t *testing.T) {
 	})
 }
 
+// The edge router keeps the jobs of its upstream subscription until they are settled, even if their publisher has sent them pre-settled.
+// An interior router that stops must therefore leave them to it, and neither reject them nor log them as lost.
+func TestLastingCase_InteriorRouterLeavesJobsToTenantEdge(t *testing.T) {
+	const n = 3
+	c := tenantEdgeLine()
+	c.presettled = true
+	executeWithoutLedger(t, c, func(r *run) {
+		row := memberRow{source: "$share/s/" + acme + event, link: "l", durable: true}
+		r.member(r.far, row.attach(), 10).conn.close()
+		r.sleep(propagation)
+		r.readySender(r.near, event).send(n)
+		r.sleep(time.Second)
+		r.timeShutdown(r.far.router)
+		r.sleep(propagation)
+		r.wantLogged(r.far.router, 0, "lost at shutdown")
+		if lost := r.near.router.Inside().Shared.Table.Topics.TotalLost(); lost > 0 {
+			r.Errorf("the edge router has lost %d of %d jobs", lost, n)
+		}
+		kept := 0
+		for _, s := range r.near.router.Inside().Subscriptions() {
+			kept += int(s.Waiting)
+		}
+		if kept != n {
+			r.Errorf("the edge router keeps %d jobs, want %d", kept, n)
+		}
+	})
+}
+
 // TestLasting cannot tell how much of a pre-settled stream a departed worker was sent. Unless that was all of it, the event goes to
 // the next worker, or its loss is counted.
 func TestLastingCase_PresettledStreamLosesItsWorkerHalfway(t *testing.T) {

@@ -105,10 +105,11 @@ func (s *subscription) keeps(msg *message) bool {
 	return s.source.redelivers || (s.source.outlasts && !msg.sender.anonymous())
 }
 
-// awaitsReceiver reports whether a message may be waiting for the next receiver. In the end, every address has one.
+// awaitsReceiver reports whether a message may be waiting for the next receiver. In the end, every address has one. The messages of an
+// anonymous sender wait only for guestPatience, which awaitProgress outlasts.
 func (m *mixed) awaitsReceiver(msg *message) bool {
 	holds := slices.ContainsFunc(msg.kind.sources, func(s source) bool { return s.outlasts })
-	return holds && msg.sender.open() && !m.everHad(msg.kind, (*consumer).stays)
+	return holds && msg.sender.open() && !msg.sender.anonymous() && !m.everHad(msg.kind, (*consumer).stays)
 }
 
 // lacks says what is still due to a message; nothing if it is done with.
@@ -175,8 +176,9 @@ func (m *mixed) checkReceipts(s *subscription, msg *message) {
 		m.violation("misrouted", "%s", m.describe(msg))
 	}
 	// An implicit topic is an ordinary address while it has no subscribers, and so is an exchange at all routers but its own.
-	direct := !msg.sender.presettled // the messages of an anonymous sender may be kept too
-	keeps := s.keeps(msg) || (direct && (s.source.outlasts || s.kind == implicitKind && s.source.competing))
+	direct := !msg.sender.anonymous() && !msg.sender.presettled
+	heldForGuest := msg.sender.anonymous() && !msg.sender.presettled && s.source.outlasts // see guestPatience
+	keeps := s.keeps(msg) || heldForGuest || (direct && s.kind == implicitKind && s.source.competing)
 	allowed := 1
 	for _, c := range receipts {
 		if (keeps || c.polls) && c.vanished(msg.sentAt) {
@@ -215,6 +217,18 @@ func (msg *message) orphanReleasedBy(c *consumer) bool {
 // precedence orders outcomes as a sender with several receivers sees them.
 var precedence = []messaging.StateKind{messaging.StateReleased, messaging.StateModified, messaging.StateAccepted, messaging.StateRejected}
 
+// hidesLiveRejection reports whether the sender is not to hear of a live subscriber's rejection, because it has waited for a named
+// subscription. That is certain if the subscription was in force and a worker has answered. Otherwise the outcome decides.
+func (m *mixed) hidesLiveRejection(msg *message) bool {
+	return slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
+		if !s.source.shared() || !s.wants(msg.template) || s.members[0].attachedAt.After(msg.outcomeAt) {
+			return false
+		}
+		waited := len(m.verdictsOf(s, msg)) > 0 && m.inForce(s, msg.sentAt, msg.outcomeAt)
+		return waited || msg.outcome != messaging.StateRejected
+	})
+}
+
 func (m *mixed) checkOutcome(msg *message) {
 	switch msg.kind.settler {
 	case byRouter:
@@ -238,8 +252,7 @@ func (m *mixed) checkOutcome(msg *message) {
 			last[c.subscription] = messaging.StateAccepted
 		}
 	}
-	isNamed := func(s *subscription) bool { return s.source.shared() && s.wants(msg.template) }
-	if msg.outcome != messaging.StateRejected && slices.ContainsFunc(m.subscriptions, isNamed) { // it hides a live subscriber's rejection
+	if m.hidesLiveRejection(msg) {
 		maps.DeleteFunc(last, func(s *subscription, outcome messaging.StateKind) bool {
 			return outcome == messaging.StateRejected && !s.source.shared()
 		})

@@ -216,7 +216,7 @@ func (m *mixed) mayBeKeptForAbsent(msg *message) bool {
 }
 
 // unresolvedInShare reports whether a shared subscription may have given a message another outcome than its
-// last worker did: because its workers have left before the next attempt, or it has lost a stream.
+// last worker did: because its workers have left before the next attempt, or it has lost a stream, or had no worker for one.
 func (m *mixed) unresolvedInShare(msg *message) bool {
 	return slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
 		if !s.source.shared() || !s.wants(msg.template) || m.processed(s, msg) {
@@ -224,7 +224,8 @@ func (m *mixed) unresolvedInShare(msg *message) bool {
 		}
 		verdicts, stays := m.verdictsOf(s, msg), m.covers(s, msg.template, msg.sentAt)
 		if msg.streamed() {
-			return isGivenUp(msg) && (len(verdicts) > 0 || !stays)
+			notKept := bytes.Contains(msg.outcomeRaw, []byte("cannot keep a streamed message")) && !m.inForce(s, msg.sentAt, msg.outcomeAt)
+			return notKept || (isGivenUp(msg) && (len(verdicts) > 0 || !stays))
 		}
 		return len(verdicts) > 0 && verdicts[len(verdicts)-1].retry && !stays
 	})

@@ -50,7 +50,11 @@ func (n *network) isOneOfTwoUplinks(id string) bool {
 // checkCensus disconnects all clients. The routers must then be as they were before the first one.
 func (m *mixed) checkCensus(initial map[string]census) {
 	m.disconnect()
-	for deadline := time.Now().Add(keepTime + 3*time.Minute); time.Now().Before(deadline); m.sleep(5 * time.Second) {
+	limit := keepTime + 3*time.Minute
+	if m.exclusive { // routers remember an abandoned durable subscription for as long as they have kept it
+		limit += keepTime
+	}
+	for deadline := time.Now().Add(limit); time.Now().Before(deadline); m.sleep(5 * time.Second) {
 		if maps.Equal(m.census(), initial) {
 			return
 		}

@@ -192,12 +192,12 @@ func (m *mixed) checkReceipts(s *subscription, msg *message) {
 		}
 	}
 	atTopic := (s.kind == topicKind || s.kind == implicitKind || s.kind == wildcardKind) && !s.source.competing
-	if s.source.shared() || s.kind.settler == byBroker || atTopic {
+	if s.source.named() || s.kind.settler == byBroker || atTopic {
 		allowed += refused
 	} else if slices.ContainsFunc(receipts, msg.orphanReleasedBy) {
 		allowed++
 	}
-	if s.source.shared() && m.mayTimeOut(msg) && m.slowFor(s, msg) { // the subscription has taken the job back, and tried it again
+	if s.source.named() && m.mayTimeOut(msg) && m.slowFor(s, msg) { // the subscription has taken the job back, and tried it again
 		allowed++
 	}
 	// While routers disagree on the routes, copies of a multicast can take two paths.
@@ -221,7 +221,7 @@ var precedence = []messaging.StateKind{messaging.StateReleased, messaging.StateM
 // subscription. That is certain if the subscription was in force and a worker has answered. Otherwise the outcome decides.
 func (m *mixed) hidesLiveRejection(msg *message) bool {
 	return slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
-		if !s.source.shared() || !s.wants(msg.template) || s.members[0].attachedAt.After(msg.outcomeAt) {
+		if !s.source.named() || !s.wants(msg.template) || s.members[0].attachedAt.After(msg.outcomeAt) {
 			return false
 		}
 		waited := len(m.verdictsOf(s, msg)) > 0 && m.inForce(s, msg.sentAt, msg.outcomeAt)
@@ -243,7 +243,7 @@ func (m *mixed) checkOutcome(msg *message) {
 	for _, v := range msg.verdicts {
 		s := m.consumerOf[v.by].subscription
 		last[s] = v.outcome
-		if s.source.shared() && v.outcome != messaging.StateAccepted {
+		if s.source.named() && v.outcome != messaging.StateAccepted {
 			last[s] = messaging.StateRejected
 		}
 	}
@@ -254,7 +254,7 @@ func (m *mixed) checkOutcome(msg *message) {
 	}
 	if m.hidesLiveRejection(msg) {
 		maps.DeleteFunc(last, func(s *subscription, outcome messaging.StateKind) bool {
-			return outcome == messaging.StateRejected && !s.source.shared()
+			return outcome == messaging.StateRejected && !s.source.named()
 		})
 	}
 	want, accepted := messaging.StateNone, false
@@ -288,17 +288,19 @@ func (m *mixed) checkOutcome(msg *message) {
 func (m *mixed) mayChangeReceiver(s *subscription) bool {
 	first := s.members[0]
 	switch {
+	case s.source.exclusive: // the next worker gets the messages in order too
+		return m.refusals || (m.patience && len(s.members) > 1)
 	case s.kind.settler == byBroker:
 		return m.requeued > 0 || len(s.members) > 1
 	case s.kind == alarmKind, s.kind == fallbackKind:
 		if m.everHad(s.kind, func(c *consumer) bool { return c.fallback != first.fallback }) {
 			return true
 		}
-	case s.source.shared() && m.patience && len(s.members) > 1: // a skipped worker gives back what it has not been sent
+	case s.source.named() && m.patience && len(s.members) > 1: // a skipped worker gives back what it has not been sent
 		return true
 	case len(s.members) > 1 && (m.files || slices.Max(m.sizes) > int(defaultLimits.UnboundBytes)): // from behind a slow stream
 		return true
-	case s.source.shared() && m.refusals:
+	case s.source.named() && m.refusals:
 		return true
 	}
 	return len(s.members) > 1 && slices.ContainsFunc(s.members, func(c *consumer) bool { return c.conn.router != first.conn.router || !c.stays() })
@@ -347,7 +349,7 @@ func (m *mixed) checkClients() {
 	for _, c := range m.conns {
 		for _, l := range c.links {
 			excused := l.expelled && (m.disrupted(m.lastRead(l), l.endedAt) || m.recovery.depot.excuses(l))
-			if l.expelled && c.accept == nil && !excused && !l.overQuota && !c.expectsHangUp && !l.mayBeUnrouted {
+			if l.expelled && c.accept == nil && !excused && !l.overQuota && !c.expectsHangUp && !l.mayBeUnrouted && !m.wasReplaced(l) {
 				m.violation("link ended without a fault", "%s", l.name)
 			}
 		}

@@ -16,7 +16,7 @@ type subscription struct {
 	source  *source
 	colour  string // what its selector asks for; empty without one
 	members []*consumer
-	key     string // of the address of a shared one, once it is known
+	key     string // of the address of a named one, once it is known
 }
 
 func (s *subscription) wants(t *template) bool {
@@ -36,6 +36,8 @@ type consumer struct {
 	attachedAt   time.Time
 	leftAt       time.Time  // when it began to leave
 	abrupt       bool       // it left without finishing what it had
+	keepsLink    bool       // it left without closing its link
+	replaced     bool       // another worker has attached to its exclusive subscription before it had ended
 	polls        bool       // it has asked for a queue (mixed_polling_test.go)
 	prefetched   []delivery // that it has left after finishing another
 
@@ -161,7 +163,11 @@ func (m *mixed) addConsumer(router *bubble.Router, k *kind, src *source, plain b
 	case colour != "":
 		options = append(options, withSelector(m.selectorFor(src, colour)))
 	}
-	c.worker = m.worker(at, src.address, c.credit, 0, options...)
+	if src.exclusive {
+		c.worker = m.workerOn(m.attachExclusive(at), c.credit, 0)
+	} else {
+		c.worker = m.worker(at, src.address, c.credit, 0, options...)
+	}
 	if c.credit == 0 {
 		c.onChange = func() {
 			if c.onChange = c.step; c.open() {
@@ -174,7 +180,7 @@ func (m *mixed) addConsumer(router *bubble.Router, k *kind, src *source, plain b
 			switch n := len(c.received) - len(c.pending); {
 			case n%5 == 3:
 				return refusals[n%len(refusals)]
-			case n%7 == 1 && src.shared():
+			case n%7 == 1 && src.named():
 				return tryAgain
 			}
 			return messaging.Accepted
@@ -339,7 +345,7 @@ func (m *mixed) consumerIsReplaced() {
 func (m *mixed) consumerDies() {
 	if c := m.anyConsumer(every); c != nil {
 		m.logf("%s is killed", c.name)
-		c.leftAt, c.abrupt = time.Now(), true
+		c.leftAt, c.abrupt, c.keepsLink = time.Now(), true, true
 		m.kill(c.conn)
 	}
 }

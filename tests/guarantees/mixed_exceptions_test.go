@@ -147,7 +147,7 @@ func (m *mixed) maySkip(s *subscription, msg *message) bool {
 	if !m.patience || !s.source.skippable() || !s.wants(msg.template) {
 		return false
 	}
-	distantWorkers := s.source.shared() && m.mesh != nil && m.rtt > 2*time.Millisecond // their credit takes round trips
+	distantWorkers := s.source.named() && m.mesh != nil && m.rtt > 2*time.Millisecond // their credit takes round trips
 	return distantWorkers || m.slowFor(s, msg) || m.maySkipRouter(s, msg)
 }
 
@@ -179,7 +179,7 @@ func (m *mixed) mayBeDisplaced(msg *message) bool {
 	left := func(c *consumer) bool { return c.vanished(msg.sentAt) || c.leftAt.After(msg.sentAt) }
 	return msg.streamed() && m.mayHaveStalled(msg) &&
 		slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
-			return s.source.shared() && s.wants(msg.template) && slices.ContainsFunc(s.members, left)
+			return s.source.named() && s.wants(msg.template) && slices.ContainsFunc(s.members, left)
 		})
 }
 
@@ -241,7 +241,7 @@ func (c coverage) add(run coverage) {
 }
 
 // maxExcused returns the percentage of all messages that exceptions may excuse in a run of so many seeds. A few floods
-// decide that share in a small sample, so the only small sample with a limit is CI's, in which the share is 4.9%.
+// decide that share in a small sample, so the only small sample with a limit is CI's, in which the share is 4.5%.
 func maxExcused(seeds int) int {
 	switch {
 	case *mixedFirst > 0, *mixedTime > 0, *mixedWith+*mixedWithout != "":

@@ -83,6 +83,7 @@ func (p *plan) features() []feature {
 		{"large-frames", &p.largeFrames, 20},
 		{"whole-bytes", &p.wholeBytes, 50},
 		{"uplink-faults", &p.uplinkFaults, 15},
+		{"exclusive-subscription", &p.exclusive, 25},
 	}
 }
 
@@ -158,7 +159,7 @@ func (p *plan) drawKinds() {
 			add(pick(rng, kinds))
 		}
 	}
-	if p.longSelectors {
+	if p.longSelectors || p.exclusive {
 		add(topicKind)
 	}
 	if p.implicitTopic {

@@ -39,12 +39,15 @@ type source struct {
 	selectors  bool
 	jms        bool // its receivers have the capability "topic"
 	polled     bool // its receivers ask for a queue
+	exclusive  bool // its receivers are the successive workers of one durable subscription
 }
 
 func (s *source) shared() bool { return strings.HasPrefix(s.address, "$share/") }
 
+func (s *source) named() bool { return s.shared() || s.exclusive }
+
 // skippable reports whether the patience applies to its receivers.
-func (s *source) skippable() bool { return s.shared() || !s.competing && s.address != "" }
+func (s *source) skippable() bool { return s.named() || !s.competing && s.address != "" }
 
 // skipsAll reports whether the patience applies to all receivers of the kind.
 func (k *kind) skipsAll() bool {
@@ -133,6 +136,7 @@ type plan struct {
 	squeezed bool // see squeezeNeighbours
 	suspends bool // see suspendAddresses
 
+	exclusive      bool // the topic has an exclusive subscription; see exclusiveWorkerChanges
 	largeFrames    bool // the routers take frames of 64 KiB, as sites do
 	wholeBytes     bool // all addresses have that setting instead of the default; see checkAborts
 	uplinkFaults   bool // the line of an edge router drops packets, and its interior router stops

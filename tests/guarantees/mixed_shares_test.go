@@ -11,7 +11,7 @@ import (
 	"sluice/tests/harness/bubble"
 )
 
-// The ledger of shared subscriptions: each processes every accepted message, or counts its loss.
+// The ledger of named subscriptions: each processes every accepted message, or counts its loss.
 
 // maxRounds is how often the same workers may refuse a message.
 const maxRounds = 5
@@ -56,12 +56,13 @@ func (m *mixed) workerRestarts() {
 // learnKeys finds the addresses of new shared subscriptions, under which routers count their losses.
 func (m *mixed) learnKeys() {
 	for _, s := range m.subscriptions {
-		if !s.source.shared() || s.key != "" {
+		if !s.source.named() || s.key != "" {
 			continue
 		}
 		for _, row := range s.members[len(s.members)-1].conn.router.Inside().Subscriptions() {
 			sameFilter := strings.Contains(row.Filter, s.colour) && (row.Filter == "") == (s.colour == "")
-			if "$share/"+row.Share+"/"+row.Address == s.source.address && sameFilter {
+			sameName := "$share/"+row.Share+"/"+row.Address == s.source.address || (s.source.exclusive && row.Share == exclusiveName)
+			if sameName && sameFilter {
 				s.key = row.Key
 			}
 		}
@@ -211,7 +212,10 @@ func (m *mixed) mayBeKeptForAbsent(msg *message) bool {
 		unfiltered := subscription{kind: s.kind, source: s.source}
 		mayWant := s.wants(msg.template) || (m.longSelectors && unfiltered.wants(msg.template))
 		cutOff := m.inOutage(msg) && msg.receivedAt.After(msg.outcomeAt) // its workers seemed absent, and got the message later
-		return s.source.shared() && mayWant && (cutOff || !m.inForce(s, msg.sentAt, msg.outcomeAt))
+		if m.holdsPublisher(s, msg) {
+			return false
+		}
+		return s.source.named() && mayWant && (cutOff || !m.inForce(s, msg.sentAt, msg.outcomeAt))
 	})
 }
 
@@ -219,7 +223,7 @@ func (m *mixed) mayBeKeptForAbsent(msg *message) bool {
 // last worker did: because its workers have left before the next attempt, or it has lost a stream, or had no worker for one.
 func (m *mixed) unresolvedInShare(msg *message) bool {
 	return slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
-		if !s.source.shared() || !s.wants(msg.template) || m.processed(s, msg) {
+		if !s.source.named() || !s.wants(msg.template) || m.processed(s, msg) {
 			return false
 		}
 		verdicts, stays := m.verdictsOf(s, msg), m.covers(s, msg.template, msg.sentAt)

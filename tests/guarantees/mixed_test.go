@@ -94,6 +94,7 @@ func runMixed(t *testing.T, p plan) coverage {
 	m.checkTemporaryQueues()
 	m.checkSiblings()
 	m.checkShares()
+	m.checkExclusive()
 	m.checkPolls()
 	m.checkSites()
 	m.checkProbes()
@@ -166,12 +167,16 @@ func (m *mixed) stir() {
 	add(m.uplinkFaults, 1, m.backlogMeetsUplinkChange)
 	add(m.fedTopic, 2, m.subscriberVisitsFeed)
 	add(m.fedTopic, 2, m.receiverVisitsExchangeFeed)
+	add(m.exclusive, 5, m.exclusiveWorkerChanges)
 
 	for range m.rng.IntN(2 * len(m.kinds)) {
 		m.consumerJoins()
 	}
 	if m.files {
 		m.subscribeToFiles()
+	}
+	if m.exclusive {
+		m.addExclusiveWorker(false)
 	}
 	m.sleep(m.propagation())
 	if m.crowd {
@@ -202,8 +207,8 @@ func (m *mixed) stir() {
 	}
 }
 
-// heal ends the faults, and then the slowness of one kind's receivers after another. No client joins
-// and none sends a flow that it does not need, because either would hide a lost wake-up.
+// heal ends the faults, and then the slowness of one kind's receivers after another. No client joins, except a worker for which
+// publishers wait, and none sends a flow that it does not need, because either would hide a lost wake-up.
 func (m *mixed) heal() {
 	if m.repair != nil {
 		m.repair()
@@ -213,6 +218,7 @@ func (m *mixed) heal() {
 		m.sleep(time.Until(outage.end))
 	}
 	m.dropUnrouted()
+	m.endExclusiveAbsence()
 	m.checkExpiry()
 	if m.flood {
 		m.floodRouters()
@@ -245,6 +251,9 @@ func (m *mixed) finish() {
 		for i := range k.sources {
 			m.addConsumer(pick(m.rng, m.live), k, &k.sources[i], true)
 		}
+	}
+	if m.exclusive && !m.exclusiveWorker().stays() {
+		m.addExclusiveWorker(true)
 	}
 	m.sleep(m.propagation() + tick)
 	for _, k := range m.kinds {

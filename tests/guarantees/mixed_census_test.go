@@ -74,11 +74,13 @@ func (m *mixed) checkProblems() {
 	if slow || faults || m.greedy || m.squeezed {
 		return
 	}
+	// A closed subscription cannot keep a stream, and ends when it is full.
+	closed := m.everHad(topicKind, func(c *consumer) bool { return c.subscription.source.exclusive && c.mayHaveClosedLink() })
 	caused := map[string]bool{
 		"address-drift":       m.reloads || m.hasBroker(), // which give rules and link routes to only some routers
 		"flapping-connection": m.hasBroker(),              // the depot restarts
 		"unconfined-tenant":   m.policy,                   // which admits every user to every vhost
-		"subscription-loss":   m.refusals || m.ttl || m.departures || m.coverage[excusedMessages+": patience"] > 0,
+		"subscription-loss":   m.refusals || m.ttl || m.departures || closed || m.coverage[excusedMessages+": patience"] > 0,
 	}
 	m.coverage["runs checked for false alarms"]++
 	m.sleep(time.Minute) // longer than the grace period of any problem

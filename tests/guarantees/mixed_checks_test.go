@@ -317,9 +317,10 @@ func (m *mixed) checkOrderAt(c *consumer) {
 	for _, msg := range c.received {
 		f := flow{msg.sender, msg.target, msg.priority}
 		askedAgain := seen[msg] && slices.ContainsFunc(msg.verdicts, func(v verdict) bool { return v.by == c.worker && v.retry })
+		timedOut := seen[msg] && c.subscription.source.exclusive && m.mayTimeOut(msg)
 		seen[msg] = true
 		switch before := newest[f]; {
-		case askedAgain:
+		case askedAgain, timedOut:
 		case before == nil || before.number <= msg.number:
 			newest[f] = msg
 		case m.inOutage(msg), m.publishedLate(c, msg), m.beforeDelegation(c, msg), msg.orphanReleasedBy(c):

@@ -141,6 +141,9 @@ func (m *mixed) hides(s *subscription, msg *message) bool {
 	if !msg.hasOutcome || msg.outcome != messaging.StateAccepted || m.processed(s, msg) || m.inOutage(msg) {
 		return false
 	}
+	if s.source.exclusive && !m.holdsPublisher(s, msg) && !slices.Contains(m.live, msg.sender.conn.router) {
+		return false // the jobs of a closed subscription may have ended with their router
+	}
 	return len(m.receipts(s, msg)) > 0 || m.inForce(s, msg.sentAt, msg.outcomeAt)
 }
 

@@ -34,15 +34,12 @@ func (d *Delivery) FromBroker() bool { return d.from.peer.Broker || d.from.Info(
 // Scheduled reports whether the message, or any message of a run (a batch), asks for a delay or for a delivery time in the
 // future. It is called before d is forwarded.
 func (d *Delivery) Scheduled() bool {
-	return (d.notes.items > 0 || d.annotationsVary) && d.format == 0 && d.hasSchedule()
+	return !d.notes.inert && (d.notes.items > 0 || d.annotationsVary) && d.format == 0 && d.hasSchedule()
 }
 
 func (d *Delivery) hasSchedule() bool {
 	if d.n == 1 || !d.annotationsVary {
 		return ScheduledIn(d.annotationSection())
-	}
-	if !d.notes.mayHaveActiveKeys {
-		return false
 	}
 	section := d.notes.section
 	for _, m := range d.remainingMessages() {

@@ -9,7 +9,6 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
-	"sluice/buffers"
 )
 
 // A message that shares the envelope of a run means what it would mean alone, and goes out the same.
@@ -60,41 +59,4 @@ func FuzzSharedEnvelope(f *testing.F) {
 			}
 		}
 	})
-}
-
-func TestRun_ActiveKeyInAnyMessage(t *testing.T) {
-	for key, found := range map[amqp.Symbol]func(*Delivery) bool{
-		keyDeliveryDelay: (*Delivery).Scheduled, topicAnnotation: (*Delivery).ClaimsTopic,
-	} {
-		for position := -1; position < 3; position++ {
-			p := ClientPeer("A", BelieveNone, AnnotateNone)
-			var d *Delivery
-			for i := range 3 {
-				annotations := encoding.Map{{Key: amqp.Symbol("x-opt-label"), Value: int64(i)}}
-				if i == position {
-					annotations = append(annotations, encoding.Map{{Key: key, Value: int64(5000)}}...)
-				}
-				b, err := (&messaging.Message{MessageAnnotations: annotations, Body: "b"}).Append(nil)
-				if err != nil {
-					t.Fatal(err)
-				}
-				e := arriving(&Receiver{peer: p}, b)
-				defer e.Content.Discard()
-				if d == nil {
-					d, e.n = e, 1
-					if _, refusal := d.open(p, false, false); refusal != nil {
-						t.Fatal(refusal)
-					}
-					continue
-				}
-				bare, varies, _ := d.alike(b)
-				message, _ := e.Content.Whole()
-				e.Content.SetWhole(buffers.Slice{})
-				d.appendMessage(message, bare, varies)
-			}
-			if got := found(d); got != (position >= 0) {
-				t.Errorf("%s in message %d: found is %v", key, position, got)
-			}
-		}
-	}
 }

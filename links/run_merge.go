@@ -43,12 +43,12 @@ func (d *Delivery) Merge(e *Delivery) bool {
 		return false
 	}
 	message, _ := e.Content.Whole()
-	bare, varies, ok := d.alike(message.Bytes())
+	_, varies, ok := d.alike(message.Bytes())
 	if !ok || (d.presettled != presettledHere && !d.takeOverID(e)) {
 		return false
 	}
 	d.addTopic(e.topic)
-	d.appendMessage(message, bare, varies)
+	d.appendMessage(message, varies, e.notes.inert)
 	d.linkBytes.Store(d.Content.Size())
 	e.Content.SetWhole(buffers.Slice{}) // d has taken over the reference to the bytes
 	e.linkBytesReleased = true

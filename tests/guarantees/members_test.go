@@ -282,7 +282,7 @@ func TestMembers_ExclusiveOrderAndAnEventThatFailsForEver(t *testing.T) {
 	onRouterPaths(t, nil, func(r *run) {
 		w, done := r.member(r.far, exclusiveRow.attach(), 1), 0
 		w.decide = func() messaging.DeliveryState {
-			if w.pending[0].message.number == 1 {
+			if w.pending[0].number == 1 {
 				return messaging.Modified(true, false, nil)
 			}
 			done++

@@ -79,7 +79,7 @@ var places = []*place{
 		name: "handover", kinds: multicastLinked, configure: withAutoLink, attach: attachBroker, hold: beginHandover,
 		takes: func(_ *fixture, c cell) bool { return c.path.name == "interiors" },
 	},
-	// subscriptions.md#slow-filters
+	// flow-control.md#slow-filters
 	{
 		name: "filters", kinds: kindsNamed("multicast", "shared"), attach: attachCostlyFilter, hold: occupyEvaluators,
 		costlyMessages: 4,

@@ -6,31 +6,28 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 )
 
-// A router that has just started does not know the subscriptions at other routers yet. If it published a message then, it
-// would accept a message that those subscriptions never get. A connection that opens during this time therefore has a fence
-// (topic_fence.go) from the beginning, at which its messages to topics wait.
+// A router that has just started does not know the subscriptions at other routers yet. While it is learning them, which takes a few
+// round trips, its messages to topics wait. A connection that opens during the start-up therefore has a fence (topic_fence.go) from
+// the beginning. At other times the router publishes, and keeps the messages (topic_reserve.go).
 
-// A StartupState says which messages to topics have to wait. A router may go back and forth between the first three states.
+// A StartupState says whether messages to topics have to wait. A router may go back and forth between the first three states.
 type StartupState uint32
 
 const (
-	// HoldAll means that a neighbour is about to report its subscriptions.
-	HoldAll StartupState = iota
-	// HoldDurable means that a neighbour may still connect. Only messages with a durable header wait for that.
-	HoldDurable
-	// HoldNone means that no neighbour can be reached at the moment.
-	HoldNone
-	// StartupOver is the final state, in which no message waits.
+	// Learning means that a neighbour is about to report its subscriptions. Messages wait only in this state.
+	Learning StartupState = iota
+	// Expecting means that another router may still connect.
+	Expecting
+	// Offline means that no other router can be reached at the moment.
+	Offline
+	// StartupOver is the final state.
 	StartupOver
 )
 
-func (s StartupState) holds(durable bool) bool { return s == HoldAll || (s == HoldDurable && durable) }
-
-// A Startup holds the StartupState of a router, which is HoldAll at first. It is safe for concurrent use. Its owner must
+// A Startup holds the StartupState of a router, which is Learning at first. It is safe for concurrent use. Its owner must
 // set StartupOver after a bounded time, because the waiting messages have no timer of their own.
 type Startup struct {
 	state atomic.Uint32
@@ -40,8 +37,12 @@ type Startup struct {
 }
 
 type startupWaiter struct {
-	durable bool
-	done    func()
+	untilOver bool
+	done      func()
+}
+
+func (w startupWaiter) waitsIn(s StartupState) bool {
+	return s == Learning || (w.untilOver && s != StartupOver)
 }
 
 // Over reports whether the state is StartupOver. A nil s is over.
@@ -56,7 +57,7 @@ func (s *Startup) Set(state StartupState) {
 	}
 	var kept []startupWaiter
 	for _, w := range s.waiters {
-		if state.holds(w.durable) {
+		if w.waitsIn(state) {
 			kept = append(kept, w)
 		} else {
 			released = append(released, w.done)
@@ -76,17 +77,23 @@ func (s *Startup) HasWaiters() bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.waiters) > 0
+	return slices.ContainsFunc(s.waiters, func(w startupWaiter) bool { return !w.untilOver })
 }
 
-// Await returns false if a message that is durable, or is not, need not wait now. Otherwise done is called when the wait has
-// ended, with no lock held.
-func (s *Startup) Await(durable bool, done func()) (waits bool) {
+// Await returns false if a message need not wait now. Otherwise done is called when the wait has ended, with no lock held.
+func (s *Startup) Await(done func()) (waits bool) { return s.await(startupWaiter{done: done}) }
+
+// AwaitEnd is like Await, but waits for StartupOver.
+func (s *Startup) AwaitEnd(done func()) (waits bool) {
+	return s.await(startupWaiter{untilOver: true, done: done})
+}
+
+func (s *Startup) await(w startupWaiter) (waits bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	waits = StartupState(s.state.Load()).holds(durable)
+	waits = w.waitsIn(StartupState(s.state.Load()))
 	if waits {
-		s.waiters = append(s.waiters, startupWaiter{durable, done})
+		s.waiters = append(s.waiters, w)
 	}
 	return waits
 }
@@ -98,8 +105,8 @@ type TopicTest func(to string, phase byte, anonymous, jms bool) bool
 // A startupFence is the part of a fence that waits for the router's start-up.
 type startupFence struct {
 	*Startup
-	isTopic        TopicTest
-	plain, durable *confirmation // the latest wait of each kind of message; nil if there was none
+	isTopic TopicTest
+	latest  *confirmation // the latest wait; nil if there was none
 }
 
 // AwaitStartup makes the peer's messages to topics wait as s requires. It is called before the peer's first link attaches.
@@ -114,28 +121,26 @@ func (r *Receiver) awaitStartup(first *waitingFrame) {
 		r.peer.fence.startup = nil
 		return
 	}
-	topic, durable := r.publishes(first, f.isTopic)
-	if !topic {
+	if !r.publishes(first, f.isTopic) {
 		return
 	}
-	latest := &f.plain
-	if durable {
-		latest = &f.durable
-	}
-	if !(*latest).pending() {
+	if !f.latest.pending() {
 		c, conn := new(confirmation), r.Conn()
-		if !f.Await(durable, func() { conn.After(0, c.end) }) {
+		if !f.Await(func() { conn.After(0, c.end) }) {
 			return
 		}
-		*latest = c
+		f.latest = c
 	}
-	(*latest).notify(r)
-	first.startup = *latest
+	f.latest.notify(r)
+	first.startup = f.latest
 }
 
-// publishes reports whether the message that begins with the frame first is for a topic, and whether it is durable. Where the
-// frame alone does not decide a question, the answer is true.
-func (r *Receiver) publishes(first *waitingFrame, isTopic TopicTest) (topic, durable bool) {
+// publishes reports whether the message that begins with the frame first is for a topic. Where the frame alone does not decide that,
+// the answer is true.
+func (r *Receiver) publishes(first *waitingFrame, isTopic TopicTest) bool {
+	if !r.anonymous {
+		return isTopic(r.info.Address, r.phase, false, slices.Contains(r.info.Capabilities, CapTopic))
+	}
 	var env messaging.Envelope
 	var err error
 	b := first.payload.Bytes()
@@ -143,15 +148,6 @@ func (r *Receiver) publishes(first *waitingFrame, isTopic TopicTest) (topic, dur
 		env, err = messaging.Scan(b, messaging.SectionProperties)
 	}
 	incomplete := first.more && errors.Is(err, messaging.ErrIncomplete)
-	durable = incomplete && env.Rest == 0
-	if env.Header.Len() > 0 {
-		d := encoding.NewDecoder(env.Header.Of(b))
-		h, _ := messaging.DecodeHeader(&d) // a malformed message is rejected later
-		durable = h.Durable
-	}
-	if !r.anonymous {
-		return isTopic(r.info.Address, r.phase, false, slices.Contains(r.info.Capabilities, CapTopic)), durable
-	}
 	annotations := env.MessageAnnotations.Of(b)
 	to, _, _ := messaging.PropertiesTo(env.Properties.Of(b))
 	if r.peer.Believe != BelieveNone && bytes.Contains(annotations, []byte(keyTo)) {
@@ -159,5 +155,5 @@ func (r *Receiver) publishes(first *waitingFrame, isTopic TopicTest) (topic, dur
 		to, _ = entry.String() // nil if it cannot be read
 		incomplete = to == nil
 	}
-	return incomplete || (len(to) > 0 && isTopic(string(to), r.phase, true, JMSDestinationIn(annotations) == CapTopic)), durable
+	return incomplete || (len(to) > 0 && isTopic(string(to), r.phase, true, JMSDestinationIn(annotations) == CapTopic))
 }

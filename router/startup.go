@@ -10,20 +10,20 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/live"
 	"sluice/router/control/network"
+	"sluice/router/internal/recollection"
 	"sluice/router/internal/server"
 	"sluice/router/listen"
 	"sluice/router/peer/trunk"
 	"sluice/router/peer/uplink"
 )
 
-// This file decides how long messages to topics wait after the router's start, while it learns the subscriptions from its
-// neighbours (links/topic_startup.go).
+// This file follows a router after its start, while it learns the subscriptions from other routers.
 //
-// All such messages wait while a neighbour is in sight. A router that sees no neighbour may be alone, and must then be usable
-// at once, so only durable messages wait for the neighbours that may still connect. No wait lasts beyond joinPatience.
-// Messages that do not wait are counted until the router has learnt the subscriptions (forward/topic_isolation.go).
+// Messages to topics wait while a neighbour is in sight (links/topic_startup.go), but not beyond joinPatience. A router that sees no
+// neighbour may be alone, and must then be usable at once. It publishes the messages, and keeps them for the subscriptions that it may
+// yet learn of (forward/topic_isolation.go).
 //
-// The jobs of ordered queues wait as long as durable messages do, because a neighbour may have their predecessors (package precedence).
+// The jobs of ordered queues wait for as long as a neighbour may connect, because that may have their predecessors (package precedence).
 
 // startup is the state of a router that learns the subscriptions.
 type startup struct {
@@ -32,6 +32,7 @@ type startup struct {
 	server *server.Server
 	joins  bool // the router started with connectors to other routers
 	meshed bool // it started with a way to other interior routers
+	isHub  bool // it started with a way for edge routers to connect
 
 	wake chan struct{} // one slot
 
@@ -39,16 +40,23 @@ type startup struct {
 	listed, complete atomic.Bool
 }
 
-// begin is called once the configuration is loaded. A router that can have no neighbour has nothing to learn.
-func (s *startup) begin(state *live.State, srv *server.Server) {
+// begin is called once the configuration is loaded. A router that can meet no other has nothing to learn.
+func (s *startup) begin(state *live.State, srv *server.Server, file *recollection.File) {
 	s.state, s.server, s.meshed = state, srv, srv.MayHaveNeighbours()
-	if s.meshed || state.Agent != nil {
-		state.Shared.Startup = &s.Startup
-		state.Shared.Table.Precedence.SetJoining(true)
-		state.Shared.Table.Topics.BeginIsolation()
-		srv.Tasks.Go(s.run)
+	s.isHub = state.Network != nil && srv.MayHaveEdges()
+	if !s.mayHavePredecessors() && !s.isHub {
+		return
 	}
+	topics := state.Shared.Table.Topics
+	state.Shared.Startup = &s.Startup
+	state.Shared.Table.Precedence.SetJoining(s.mayHavePredecessors())
+	topics.BeginIsolation(file.Read())
+	srv.Tasks.Go(s.run)
+	srv.Tasks.Go(func(ctx context.Context) { file.Maintain(ctx, topics) })
 }
+
+// mayHavePredecessors reports whether another router may have taken over the jobs that this one had before its start.
+func (s *startup) mayHavePredecessors() bool { return s.meshed || s.state.Agent != nil }
 
 // changed has the state evaluated again. It may be called under any lock.
 func (s *startup) changed() {
@@ -60,8 +68,7 @@ func (s *startup) changed() {
 
 // noteList implements uplink.Shared.Listed.
 func (s *startup) noteList(uplinks *uplink.Shared, complete bool) {
-	uplinks.Table.Topics.EndIsolation()
-	if s.Over() {
+	if s.Over() && !uplinks.Table.Topics.IsIsolated() {
 		return
 	}
 	uplinks.AfterTracking(func() {
@@ -73,42 +80,44 @@ func (s *startup) noteList(uplinks *uplink.Shared, complete bool) {
 	})
 }
 
-// run holds messages until the start-up is over. At an interior router it also ends the isolation, which outlasts the start-up
-// only while connectors are trying to reach other interior routers.
+// run holds messages until the start-up is over, and then ends the isolation. That outlasts the start-up only while connectors are
+// trying to reach an interior router. A router that stops first leaves the isolation to its shutdown, so that no publisher hears accepted.
 func (s *startup) run(ctx context.Context) {
-	n, topics := s.state.Network, s.state.Shared.Table.Topics
-	if n == nil {
-		s.hold(ctx)
-		return
+	if n := s.state.Network; n != nil {
+		defer n.Watch(s.changed)()
 	}
-	defer topics.EndIsolation()
-	defer n.Watch(func() {
-		if n.Status().Joined {
-			topics.EndIsolation()
-		}
-		s.changed()
-	})()
 	s.hold(ctx)
-	leadsToMesh := func(c *config.Connector) bool { return c.Role == config.RoleInterRouter }
-	for !n.Status().Joined && s.server.Store.Connectors.Where(leadsToMesh) != nil {
+	for s.isCutOff() && ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-			return
 		case <-s.wake:
 		}
 	}
+	if ctx.Err() == nil {
+		s.state.Shared.Table.Topics.EndIsolation()
+	}
+}
+
+// isCutOff reports whether the router has yet to learn the subscriptions from an interior router that it needs or dials.
+func (s *startup) isCutOff() bool {
+	if s.state.Network == nil {
+		return !s.complete.Load()
+	}
+	leadsToMesh := func(c *config.Connector) bool { return c.Role == config.RoleInterRouter }
+	return !s.state.Network.Status().Joined && s.server.Store.Connectors.Where(leadsToMesh) != nil
 }
 
 // hold keeps the state up to date until the start-up is over.
 func (s *startup) hold(ctx context.Context) {
-	claims := &s.state.Shared.Table.Precedence
+	claims, topics := &s.state.Shared.Table.Precedence, s.state.Shared.Table.Topics
 	defer s.Set(links.StartupOver)
 	defer claims.SetJoining(false)
 	reconnected := time.After(time.Until(s.state.Started.Add(reconnectPatience)))
 	deadline := time.After(time.Until(s.state.Started.Add(joinPatience)))
 	for state := s.evaluate(); state != links.StartupOver; state = s.evaluate() {
 		s.Set(state)
-		claims.SetJoining(state != links.HoldNone)
+		claims.SetJoining(state != links.Offline && s.mayHavePredecessors())
+		topics.SetExpecting(state != links.Offline)
 		select {
 		case <-ctx.Done():
 			return
@@ -119,11 +128,12 @@ func (s *startup) hold(ctx context.Context) {
 	}
 	// An implicit topic publishes to a new subscription only after a refresh.
 	refreshed := make(chan struct{})
-	s.state.Shared.Table.Topics.AfterRefresh(func() { close(refreshed) })
+	topics.AfterRefresh(func() { close(refreshed) })
 	<-refreshed
+	topics.SetExpecting(false)
 }
 
-// evaluate returns which messages to topics have to wait now.
+// evaluate returns the present state.
 func (s *startup) evaluate() links.StartupState {
 	switch {
 	case time.Since(s.state.Started) >= joinPatience:
@@ -131,9 +141,9 @@ func (s *startup) evaluate() links.StartupState {
 	case s.state.Agent != nil:
 		return s.evaluateAtEdge()
 	case s.neighbourInSight():
-		return links.HoldAll
-	case s.joining():
-		return links.HoldDurable
+		return links.Learning
+	case s.joining(), s.awaitsEdges():
+		return links.Expecting
 	}
 	return links.StartupOver
 }
@@ -144,11 +154,11 @@ func (s *startup) evaluateAtEdge() links.StartupState {
 	case s.complete.Load():
 		return links.StartupOver
 	case len(s.server.PromisingConnectors()) == 0:
-		return links.HoldNone
+		return links.Offline
 	case s.listed.Load():
-		return links.HoldDurable
+		return links.Expecting
 	}
-	return links.HoldAll
+	return links.Learning
 }
 
 // neighbourInSight reports whether an interior router is about to learn addresses from another one.
@@ -163,6 +173,11 @@ func (s *startup) neighbourInSight() bool {
 		})
 	}
 	return status.Learning || slices.ContainsFunc(s.server.PromisingConnectors(), func(c *listen.Connector) bool { return !leadsToNeighbour(c) })
+}
+
+// awaitsEdges reports whether an interior router has just started, and only its edge routers could tell it of their subscriptions.
+func (s *startup) awaitsEdges() bool {
+	return s.isHub && !s.meshed && time.Since(s.state.Started) < reconnectPatience
 }
 
 // joining reports whether an interior router has just started, and still expects to find a mesh. Unlike readiness, it also

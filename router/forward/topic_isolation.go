@@ -1,39 +1,131 @@
 package forward
 
 import (
+	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 
+	"sluice/amqp"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/links/settle"
 	"sluice/router/address"
 	"sluice/router/address/subscription"
+	"sluice/router/base/lock"
+	"sluice/router/forward/lasting"
 )
 
-// A router is isolated from its start until another router has listed the named subscriptions. It cannot know which topics have such
+// A router is isolated from its start until other routers have listed the named subscriptions. It cannot know which topics have such
 // subscriptions. If it held the publishers of all topics, a site that starts without its network would stop serving its own clients.
-// So it publishes, and counts the messages of each topic. A subscription that it then learns of may have lost those that match.
+// So it publishes each message to the subscriptions that it knows, and keeps a links.Reserve. When it learns of a subscription that is
+// older than its knowledge, it makes the jobs that the subscription has missed.
 //
-// That loss is never certain: routers do not exchange the age of a subscription, and an edge router may have made its jobs.
+// The publisher's outcome is withheld meanwhile if a durable subscription is likely to exist (Recollection). All other messages are
+// accepted, and kept as those of a loose subscription are. A message that is streamed, or for which there is no room, cannot be kept. If
+// a subscription turns out to have missed it, it is rejected if its outcome is withheld, and otherwise counted. That loss is never
+// certain: routers do not exchange the age of a subscription.
 
 const (
-	// maxIsolationBytes bounds the memory of the counts. Each topic takes its name and isolationTopicBytes.
+	// maxIsolationBytes bounds the memory of the list of topics. Each takes its name and isolationTopicBytes.
 	maxIsolationBytes   = 1 << 20
 	isolationTopicBytes = 128
+
+	// The copies of the accepted messages take at most maxReserveBytes, and one part in reserveDivisor of the router's memory. The
+	// withheld messages have as much again.
+	maxReserveBytes = 16 << 20
+	reserveDivisor  = 32
 )
 
-// An isolation counts the messages that an isolated router has published. It is safe for concurrent use.
-type isolation struct {
-	topics   sync.Map      // the name of a topic -> *atomic.Uint64
-	bytes    atomic.Int64  // charged for topics
-	unlisted atomic.Uint64 // messages of the topics for which there was no room
+var notKeptOutcome = messaging.Rejected(amqp.Errorf(amqp.CondResourceLimitExceeded,
+	"the router had not learnt of a subscription to this topic after its start, and could not keep the message for it; "+
+		"other subscribers may have received it"))
+
+// A Recollection is what a router knows of the durable subscriptions that existed before its start.
+type Recollection struct {
+	// Known is false for a router without a directory, which has to assume that each durable message has such a subscription.
+	Known   bool
+	Durable []subscription.Spec
 }
 
-// BeginIsolation is called when a router that expects neighbours starts.
-func (t *Topics) BeginIsolation() { t.isolation.Store(new(isolation)) }
+// An isolation has what an isolated router has published. Its lock may be taken under that of an address.
+type isolation struct {
+	before Recollection // constant
 
-// EndIsolation is called when the router has learnt the named subscriptions, or expects no neighbour any more. It takes no lock.
-func (t *Topics) EndIsolation() { t.isolation.Store(nil) }
+	mu      lock.Mutex[isolation] // guards the fields below
+	ended   bool
+	expects bool // another router may connect at any moment, and know newer subscriptions than before does
+
+	topics     map[string]*isolatedTopic
+	topicBytes int
+	unlisted   uint64 // messages of the topics for which there was no room
+
+	kept                         []keptEvent // in the order of publication
+	acceptedBytes, withheldBytes int64
+}
+
+// An isolatedTopic is a topic to which an isolated router has published.
+type isolatedTopic struct {
+	name       string
+	implicit   bool
+	lasts      bool // its subscriptions outlive their workers
+	remembered bool // a subscription of the Recollection matches it
+
+	missed    uint64 // accepted messages without a copy
+	delegated uint64 // messages whose jobs an edge router has made, for the subscriptions that it knows
+}
+
+type keptEvent struct {
+	links.Reserve
+	topic *isolatedTopic
+}
+
+// BeginIsolation is called when a router that expects other routers starts.
+func (t *Topics) BeginIsolation(before Recollection) {
+	t.isolation.Store(&isolation{before: before, expects: true, topics: make(map[string]*isolatedTopic)})
+}
+
+// EndIsolation is called when the router has learnt the named subscriptions, or expects no other router any more. The caller holds
+// no lock of an address.
+func (t *Topics) EndIsolation() {
+	x := t.isolation.Swap(nil)
+	if x == nil {
+		return
+	}
+	x.mu.Lock()
+	kept := x.kept
+	x.ended, x.kept = true, nil
+	x.mu.Unlock()
+	for i := range kept {
+		kept[i].End()
+	}
+}
+
+// IsIsolated reports whether the router may lack named subscriptions because of its start.
+func (t *Topics) IsIsolated() bool { return t.isolated() != nil }
+
+// SetExpecting says whether another router may connect at any moment. When that ends, a router with a Recollection relies on it, and
+// answers the publishers of the other topics.
+func (t *Topics) SetExpecting(expects bool) {
+	x := t.isolated()
+	if x == nil {
+		return
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	wasExpecting := x.expects
+	x.expects = expects
+	if expects || !wasExpecting || !x.before.Known {
+		return
+	}
+	for i := range x.kept {
+		if e := &x.kept[i]; e.Withholds() && !e.topic.remembered {
+			e.Answer(settle.Unmatched)
+			if !e.HasCopy() {
+				e.topic.missed++
+			}
+		}
+	}
+}
 
 // isolated returns nil unless the router is isolated. The receiver t may be nil.
 func (t *Topics) isolated() *isolation {
@@ -43,71 +135,217 @@ func (t *Topics) isolated() *isolation {
 	return t.isolation.Load()
 }
 
-// add counts n messages of a topic.
-func (x *isolation) add(topic string, n int) {
-	count, listed := x.topics.Load(topic)
-	if !listed {
-		cost := int64(len(topic) + isolationTopicBytes)
-		if x.bytes.Load()+cost > maxIsolationBytes {
-			x.unlisted.Add(uint64(n))
-			return
-		}
-		x.bytes.Add(cost)
-		count, _ = x.topics.LoadOrStore(strings.Clone(topic), new(atomic.Uint64))
+// describe returns a new isolatedTopic. The caller holds no lock of an address.
+func (x *isolation) describe(t *Topics, name string) *isolatedTopic {
+	topic := &isolatedTopic{name: strings.Clone(name), lasts: true}
+	if t.Treatment != nil {
+		treatment := t.Treatment(topicAddress(name))
+		topic.implicit, topic.lasts = !treatment.Topic, treatment.KeepSeconds > 0
 	}
-	count.(*atomic.Uint64).Add(uint64(n))
+	topic.remembered = slices.ContainsFunc(x.before.Durable, func(s subscription.Spec) bool {
+		return topic.feeds(&s) && !t.Roster.Known(s.Name()).Has(lasting.Exists)
+	})
+	return topic
 }
 
-// matching returns the number of counted messages whose topics s matches.
-func (x *isolation) matching(s *subscription.Spec) (n uint64) {
-	for topic, count := range x.topics.Range {
-		if s.Matches(topic.(string)) {
-			n += count.(*atomic.Uint64).Load()
-		}
+// feeds reports whether the subscription gets the messages of the topic.
+func (topic *isolatedTopic) feeds(s *subscription.Spec) bool {
+	if topic.implicit && (!s.Implicit || subscription.IsPattern(s.Address)) {
+		return false
 	}
-	return n
+	return s.Matches(topic.name)
 }
 
-// countIfIsolated counts the messages of d, which are being published at a, unless another router makes their jobs.
-func (p *publication) countIfIsolated(a *Address, d *links.Delivery) {
-	t := p.topicsOf(a) // nil for an upstream subscription, whose jobs are copies of a message
-	if x := t.isolated(); x != nil && !d.FromInterior() && (!p.goesUp || p.makesJobs) {
-		x.add(p.name, d.Len())
+// lockTopic takes the lock, and returns the record of a topic. The result listed is false if the list has no room for it.
+func (x *isolation) lockTopic(t *Topics, name string) (topic *isolatedTopic, listed bool) {
+	x.mu.Lock()
+	if topic = x.topics[name]; topic != nil {
+		return topic, true
 	}
+	x.mu.Unlock()
+	topic = x.describe(t, name)
+	x.mu.Lock()
+	if other := x.topics[name]; other != nil {
+		return other, true
+	}
+	cost := len(name) + isolationTopicBytes
+	if x.topicBytes+cost > maxIsolationBytes {
+		return topic, false
+	}
+	x.topicBytes += cost
+	x.topics[topic.name] = topic
+	return topic, true
 }
 
-// countUnwanted counts the messages of d, which a JMS publisher has sent to a topic without any known subscription. The name of
-// the topic is empty if the messages have it. The receiver t may be nil.
-func (t *Topics) countUnwanted(topic string, d *links.Delivery) {
+// withholds reports whether the outcome of d has to wait until the router knows the subscriptions.
+func (x *isolation) withholds(topic *isolatedTopic, d *links.Delivery) bool {
+	isUnsure := x.expects || !x.before.Known
+	return !d.Settled() && !d.Presettled() && (topic.remembered || (d.Durable() && topic.lasts && isUnsure))
+}
+
+// keep makes the Reserve of a single message, and returns the delivery that takes its place.
+func (x *isolation) keep(t *Topics, name string, d *links.Delivery, by *transport.Conn) *links.Delivery {
+	topic, listed := x.lockTopic(t, name)
+	defer x.mu.Unlock()
+	if x.ended {
+		return d
+	}
+	withholds, used := x.withholds(topic, d), &x.acceptedBytes
+	if withholds {
+		used = &x.withheldBytes
+	}
+	room, memory := int64(maxReserveBytes), d.Holder().Pool()
+	if limit := memory.Limit(); limit != 0 {
+		room = min(room, limit/reserveDivisor)
+	}
+	size := d.ReserveBytes() + int64(len(name))
+	copies := *used+size <= room && d.CanCopy() && !memory.Short()
+	if copies {
+		*used += size
+	}
+	switch {
+	case copies || withholds:
+		rest, reserve := d.Reserve(copies, withholds, by)
+		x.kept = append(x.kept, keptEvent{reserve, topic})
+		return rest
+	case listed:
+		topic.missed++
+	default:
+		x.unlisted++
+	}
+	return d
+}
+
+// noteDelegated counts n messages whose jobs an edge router has made.
+func (x *isolation) noteDelegated(t *Topics, name string, n int) {
+	topic, _ := x.lockTopic(t, name)
+	defer x.mu.Unlock()
+	topic.delegated += uint64(n)
+}
+
+// keepIfIsolated keeps d, which is being published at a, unless another router makes its jobs. It returns the delivery that takes its
+// place. While the router is isolated, publishMatched passes single messages.
+func (p *batchRouter) keepIfIsolated(a *Address, d *links.Delivery) *links.Delivery {
+	t := p.topicsOf(a)
+	switch x := t.isolated(); {
+	case x == nil, d.FromInterior(), p.goesUp && !p.makesJobs:
+	case a.IsUpstreamFeed(), provenanceOf(d).jobsMade:
+		x.noteDelegated(t, p.name, d.Len())
+	default:
+		return x.keep(t, p.name, d, p.r.Conn())
+	}
+	return d
+}
+
+// dropUnwanted drops the messages of d, which a JMS publisher has sent to a topic without any known subscription. It calls drop with
+// each delivery that remains of them. The name of the topic is empty if the messages have it. The receiver t may be nil.
+func (t *Topics) dropUnwanted(topic string, d *links.Delivery, by *transport.Conn, drop func(*links.Delivery)) {
 	x := t.isolated()
 	if x == nil {
+		drop(d)
 		return
 	}
 	if topic == "" {
 		topic = address.Trim(string(d.To()))
 	}
-	x.add(topic, d.Len())
+	eachMessage(d, by, func(one *links.Delivery) {
+		if one.ClaimsTopic() {
+			one.DropTopicClaim()
+		}
+		drop(x.keep(t, topic, one, by))
+	})
 }
 
-// countUnwanted is Topics.countUnwanted for a message at an address, which may be one for an edge router's anonymous messages.
-func (a *Address) countUnwanted(d *links.Delivery) {
-	active := a.hooks().Active
-	switch {
+// dropUnwanted is Topics.dropUnwanted for a message at an address, which may be one for an edge router's anonymous messages.
+func (a *Address) dropUnwanted(d *links.Delivery, by *transport.Conn) {
+	drop := func(d *links.Delivery) { a.dropUnmatched(d, by) }
+	switch active := a.hooks().Active; {
 	case active == nil, a.implicit() != nil: // an implicit topic has published the message
+		drop(d)
 	case a.class() == address.Mobile:
-		active.Topics.countUnwanted(a.name(), d)
+		active.Topics.dropUnwanted(a.name(), d, by, drop)
 	default:
-		active.Topics.countUnwanted("", d)
+		active.Topics.dropUnwanted("", d, by, drop)
 	}
 }
 
-// countMissedInIsolation counts the possible losses of a named subscription that the router has just learnt of.
-func (a lockedAddress) countMissedInIsolation() {
+// noteLearnt is called when the router begins to publish to a named subscription.
+func (a lockedAddress) noteLearnt() {
 	x := a.topic.isolated()
-	if x == nil || !a.named().life.IsForeign(a.lifeFacts()) {
+	if x == nil {
 		return
 	}
-	a.countUnevaluated(int(x.matching(&a.subscriber().spec)+x.unlisted.Load()), lossIsolated)
+	n := a.named()
+	x.mu.Lock()
+	n.missedEvents = int32(len(x.kept))
+	x.mu.Unlock()
+	if n.life.IsForeign(a.lifeFacts()) {
+		a.catchUp(true)
+	}
+}
+
+// CatchUp is called when an edge router has said that it has known the named subscription with this hidden address from before its
+// present connection. The caller must hold no address lock.
+func (t *Topics) CatchUp(name string) {
+	if t.IsIsolated() {
+		t.withHidden(name, func(a *Address) {
+			la := a.lock()
+			defer la.release()
+			if la.named().exists() {
+				la.catchUp(false)
+			}
+		})
+	}
+}
+
+// catchUp gives a named subscription the messages that were published before the router had learnt of it, once. The argument says
+// that the edge routers may not have known the subscription either.
+func (a lockedAddress) catchUp(isNewToEdges bool) {
+	x, s := a.topic.isolated(), a.subscriber()
+	if x == nil || s.named.hasCaughtUp {
+		return
+	}
+	s.named.hasCaughtUp = true
+	if s.aliasOf != "" && a.topic.HasAlias(s.aliasOf) { // the router has known it under its other name
+		return
+	}
+	jobs := make(map[*transport.Conn][]*links.Delivery)
+	x.mu.Lock()
+	lost := x.unlisted
+	for _, topic := range x.topics {
+		if topic.feeds(&s.spec) {
+			lost += topic.missed
+			if isNewToEdges {
+				lost += topic.delegated
+			}
+		}
+	}
+	var latest *isolatedTopic
+	matches := false
+	for i := range min(int(s.named.missedEvents), len(x.kept)) {
+		e := &x.kept[i]
+		if e.topic != latest {
+			latest, matches = e.topic, e.topic.feeds(&s.spec)
+		}
+		switch {
+		case !matches:
+		case e.HasCopy() && !a.memory().Short():
+			d := s.own(e.Job())
+			d.Redirect(knownName(a.Key), latest.name)
+			d.Origin = 0
+			jobs[d.From().Conn()] = append(jobs[d.From().Conn()], d)
+		case e.Withholds():
+			e.Answer(notKeptOutcome)
+		case e.HasCopy():
+			lost++
+		}
+	}
+	x.mu.Unlock()
+	a.countUnevaluated(int(lost), lossIsolated)
+	for conn, batch := range jobs {
+		s.matched.Add(uint64(len(batch)))
+		conn.PostFunc(nil, func() { s.a.enqueue(batch, conn) })
+	}
 }
 
 // InIsolation reports whether the last message was lost because the router did not know the subscription yet.

@@ -8,6 +8,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
+	rawclient "sluice/tests/raw"
 )
 
 // An isolatedShop is a router that has restarted while its line to the office is down.
@@ -22,26 +23,43 @@ func (s isolatedShop) reconnect() {
 	wait(10)
 }
 
+// withDirectory gives the router a directory for its files.
+func withDirectory(o bubble.Options, dir string) bubble.Options {
+	configure := o.Configure
+	o.Configure = func(c *config.Config) {
+		if configure != nil {
+			configure(c)
+		}
+		c.Router.SpoolDirectory = dir
+	}
+	return o
+}
+
 // onIsolatedShops runs a test with an edge router and with an interior router as the shop. The office subscribes before the cut.
-func onIsolatedShops(t *testing.T, subscribe, test func(isolatedShop)) {
+func onIsolatedShops(t *testing.T, hasDirectory bool, subscribe, test func(isolatedShop)) {
 	for name, isEdge := range map[string]bool{"edge": true, "interior": false} {
 		t.Run(name, bubbles(func(t *testing.T) {
+			dir := ""
+			if hasDirectory {
+				dir = t.TempDir()
+			}
 			m := bubble.NewMesh(t, topicOptions, "office")
 			s := isolatedShop{filterNet: &filterNet{Mesh: m, t: t}, office: m.Router("office")}
 			s.join = func() *bubble.Cable { return m.Router("shop").Join(s.office) }
 			if isEdge {
-				m.AddEdge(topicOptions, "shop")
+				m.AddEdge(withDirectory(topicOptions, dir), "shop")
 			} else {
 				o := topicOptions
 				o.Configure = func(c *config.Config) { // Cable.Cut deletes the other connector
 					c.Connectors = []config.Connector{{Name: "c", Host: "nobody", Port: "1", Role: config.RoleInterRouter, Cost: 1, Limits: bubble.Limits()}}
 				}
-				m.Add(o, "shop")
+				m.Add(withDirectory(o, dir), "shop")
 				s.join = func() *bubble.Cable { return m.Join("office", "shop", 1) }
 			}
 			line := s.join()
 			wait(11)
 			subscribe(s)
+			wait(2)
 			line.Cut()
 			m.Router("shop").Stop()
 			s.shop = m.Router("shop").Restart()
@@ -72,7 +90,26 @@ var isolatedPublishers = map[string]earlyMessage{
 	"anonymous JMS": {to: "news", jms: true, anonymous: true},
 }
 
-func TestIsolation_MissedMessagesAreCounted(t *testing.T) {
+// sendNumbers sends messages with the numbers 1 to n on one link.
+func (s isolatedShop) sendNumbers(e earlyMessage, n int) *rawclient.Sender {
+	out := e.send(s.filterNet, s.shop)
+	for i := 2; i <= n; i++ {
+		s.check(out.Send(e.encodeNumber(i), false))
+	}
+	wait(1)
+	return out
+}
+
+func (s isolatedShop) wantOutcomes(out *rawclient.Sender, accepted, rejected int) {
+	s.t.Helper()
+	if got := out.Result(); got.Accepted != accepted || got.Rejected != rejected || got.Settled != accepted+rejected {
+		s.t.Errorf("the publisher has heard %+v, want %d accepted and %d rejected", got, accepted, rejected)
+	}
+}
+
+// Local subscribers get the messages at once, and a remote subscription when the line is back. A router without a directory cannot
+// know whether that subscription is durable, so it withholds the outcomes of durable messages.
+func TestIsolation_MessagesAreKept(t *testing.T) {
 	for name, e := range isolatedPublishers {
 		for subscriber, isLocal := range map[string]bool{"alone": false, "with a local subscriber": true} {
 			t.Run(name+"/"+subscriber, func(t *testing.T) {
@@ -81,60 +118,120 @@ func TestIsolation_MissedMessagesAreCounted(t *testing.T) {
 					worker = logNumbers(s.session(s.office), "$share/s/"+e.to, plainReceiver)
 					durableTill(s.office, "t/unused")
 				}
-				onIsolatedShops(t, subscribe, func(s isolatedShop) {
+				onIsolatedShops(t, false, subscribe, func(s isolatedShop) {
+					var live *numberLog
 					if isLocal {
 						o := plainReceiver
 						if e.jms {
 							o = jmsSubscriber
 						}
-						live := logNumbers(s.session(s.shop), e.to, o)
+						live = logNumbers(s.session(s.shop), e.to, o)
 						wait(1)
-						defer live.want(s.t, "the local subscriber", 1, 1, 1, 1)
 					}
-					for range 3 {
-						s.publish(e)
-					}
+					out := s.sendNumbers(e, 3)
 					s.publish(earlyMessage{to: "t/other"})
-					s.wantLoss(0, "")
+					if isLocal {
+						live.want(s.t, "the local subscriber", 1, 2, 3)
+					}
+					if e.durable {
+						s.wantOutcomes(out, 0, 0)
+					} else {
+						s.wantOutcomes(out, 3, 0)
+					}
 
 					s.reconnect()
-					s.wantLoss(3, "may have lost up to 3 messages at router shop; the last one was published before the router")
+					s.wantOutcomes(out, 3, 0)
 					s.publish(e)
 					wait(1)
-					worker.want(s.t, "the worker", 1)
-					s.wantLoss(3, "")
+					worker.want(s.t, "the worker", 1, 2, 3, 1)
+					s.wantLoss(0, "")
 				})
 			})
 		}
 	}
 }
 
+// A router with a directory makes only the publishers of durable subscriptions wait, whether or not their messages are durable.
+func TestIsolation_DirectoryRemembersDurableSubscriptions(t *testing.T) {
+	var worker *numberLog
+	subscribe := func(s isolatedShop) {
+		worker = logNumbers(s.session(s.office), "$share/s/t/b", plainReceiver)
+		durableTill(s.office, "t/a/#").Goodbye()
+	}
+	onIsolatedShops(t, true, subscribe, func(s isolatedShop) {
+		s.shop.Stop() // the list outlasts a run in which the router has learnt nothing
+		s.shop = s.shop.Restart()
+		wait(60)
+		awaited := s.sendNumbers(earlyMessage{to: "t/a/1"}, 2)
+		s.wantOutcomes(s.sendNumbers(earlyMessage{to: "t/b", durable: true}, 2), 2, 0)
+		s.wantOutcomes(awaited, 0, 0)
+		s.reconnect()
+		worker.want(s.t, "the worker of the shared subscription", 1, 2)
+		s.wantOutcomes(awaited, 0, 0) // the durable subscriber is still absent
+		s.wantLoss(0, "")
+	})
+}
+
+// The local subscriber has accepted the message, but the publisher must not hear that from a router that stops.
+func TestIsolation_StopAcceptsNothing(t *testing.T) {
+	onIsolatedShops(t, false, func(isolatedShop) {}, func(s isolatedShop) {
+		logNumbers(s.session(s.shop), "t/a", plainReceiver)
+		out := s.sendNumbers(earlyMessage{to: "t/a", durable: true}, 2)
+		s.shop.Stop()
+		s.shop.Ended()
+		wait(1)
+		if got := out.Result(); got.Accepted != 0 {
+			s.t.Errorf("the publisher has heard %+v", got)
+		}
+	})
+}
+
+// What the router cannot keep is rejected if its outcome was withheld, and is otherwise counted.
+func TestIsolation_MessagesBeyondTheReserve(t *testing.T) {
+	var worker *numberLog
+	subscribe := func(s isolatedShop) { worker = logNumbers(s.session(s.office), "$share/s/t/a", plainReceiver) }
+	onIsolatedShops(t, false, subscribe, func(s isolatedShop) {
+		s.shop.Inside().Shared.Table.Memory().SetLimit(32 << 20) // the reserve then has room for 1 MiB
+		plain := s.sendNumbers(earlyMessage{to: "t/a", size: 60_000}, 20)
+		durable := s.sendNumbers(earlyMessage{to: "t/a", size: 60_000, durable: true}, 20)
+		s.wantOutcomes(plain, 20, 0)
+		s.reconnect()
+		s.wantOutcomes(durable, 17, 3)
+		if n := worker.count(); n != 34 {
+			s.t.Errorf("the worker has got %d messages, want 17 of each publisher", n)
+		}
+		s.wantLoss(3, "may have lost up to 3 messages at router shop; the last one was published before the router")
+		if advice := wantProblem(s.t, s.shop, measure.SubscriptionLoss).Advice; !strings.Contains(advice, "declare the subscription at this router") {
+			s.t.Errorf("the advice is %q", advice)
+		}
+	})
+}
+
+func (l *numberLog) count() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.numbers)
+}
+
 // A publisher keeps sending while the line comes back.
-func TestIsolation_EachMessageArrivesOrIsCounted(t *testing.T) {
+func TestIsolation_EachMessageArrivesOnceInOrder(t *testing.T) {
 	for name, e := range isolatedPublishers {
 		t.Run(name, func(t *testing.T) {
 			var worker *numberLog
-			subscribe := func(s isolatedShop) {
-				worker = logNumbers(s.session(s.office), "$share/s/"+e.to, plainReceiver)
-				wait(1)
-			}
-			onIsolatedShops(t, subscribe, func(s isolatedShop) {
-				const sent = 60
+			subscribe := func(s isolatedShop) { worker = logNumbers(s.session(s.office), "$share/s/"+e.to, plainReceiver) }
+			onIsolatedShops(t, false, subscribe, func(s isolatedShop) {
 				s.SetLinkBetween("shop", "office", &bubble.Link{RTT: 200 * time.Millisecond})
-				out := e.send(s.filterNet, s.shop)
+				out, sent := e.send(s.filterNet, s.shop), []int{1}
 				s.join()
-				for range sent - 1 {
+				for i := 2; i <= 60; i++ {
 					time.Sleep(53 * time.Millisecond)
-					s.check(out.Send(e.encode(), false))
+					s.check(out.Send(e.encodeNumber(i), false))
+					sent = append(sent, i)
 				}
 				wait(10)
-				worker.mu.Lock()
-				received := len(worker.numbers)
-				worker.mu.Unlock()
-				if received == 0 || received == sent {
-					s.t.Fatalf("%d messages have arrived, so the line has not come back among them", received)
-				}
-				s.wantLoss(uint64(sent-received), "")
+				worker.want(s.t, "the worker", sent...)
+				s.wantOutcomes(out, 60, 0)
+				s.wantLoss(0, "")
 			})
 		})
 	}
@@ -159,52 +256,22 @@ func TestIsolation_MessagesThatGoUpAreNotLost(t *testing.T) {
 	})(t)
 }
 
-func TestIsolation_DurableSubscriptionCountsItsTopics(t *testing.T) {
-	for name, stays := range map[string]bool{"present": true, "absent": false} {
-		t.Run(name, func(t *testing.T) {
-			subscribe := func(s isolatedShop) {
-				if till := durableTill(s.office, "t/a/#"); !stays {
-					till.Goodbye()
-				}
-			}
-			onIsolatedShops(t, subscribe, func(s isolatedShop) {
-				for _, to := range []string{"t/a/1", "t/a/2", "t/b"} {
-					s.publish(earlyMessage{to: to, durable: true})
-				}
-				s.reconnect()
-				s.wantLoss(2, "may have lost up to 2 messages")
-				if advice := wantProblem(s.t, s.shop, measure.SubscriptionLoss).Advice; !strings.Contains(advice, "declare the subscription at this router") {
-					s.t.Errorf("the advice is %q", advice)
-				}
-			})
-		})
-	}
-}
-
-// The router cannot tell whether a subscription is older than the messages, so it must not state that they are lost.
-func TestIsolation_SubscriptionBegunDuringTheOutage(t *testing.T) {
-	onIsolatedShops(t, func(isolatedShop) {}, func(s isolatedShop) {
-		s.publish(earlyMessage{to: "t/a"})
-		durableTill(s.office, "t/a")
-		s.reconnect()
-		s.wantLoss(1, "may have lost up to 1 message at router")
-	})
-}
-
 // A subscription that begins at the shop, or after the line is back, has no claim to earlier messages.
-func TestIsolation_LaterSubscriptionHasLostNothing(t *testing.T) {
-	onIsolatedShops(t, func(isolatedShop) {}, func(s isolatedShop) {
+func TestIsolation_LaterSubscriptionGetsNothing(t *testing.T) {
+	onIsolatedShops(t, false, func(isolatedShop) {}, func(s isolatedShop) {
 		s.publish(earlyMessage{to: "t/a"})
-		s.shop.Receiver("local", "$share/local/t/a", 1)
+		local := logNumbers(s.session(s.shop), "$share/local/t/a", plainReceiver)
 		s.reconnect()
-		durableTill(s.office, "t/a")
+		far := logNumbers(s.session(s.office), "$share/far/t/a", plainReceiver)
 		wait(5)
+		local.want(s.t, "the local worker")
+		far.want(s.t, "the remote worker")
 		s.wantLoss(0, "")
 	})
 }
 
 // An interior router hears of the new subscriptions of its edge routers while it is still isolated.
-func TestIsolation_NewSubscriptionAtAnEdgeHasLostNothing(t *testing.T) {
+func TestIsolation_NewSubscriptionAtAnEdgeGetsNothing(t *testing.T) {
 	bubbles(func(t *testing.T) {
 		m := bubble.NewMesh(t, topicOptions, "hub")
 		s := isolatedShop{filterNet: &filterNet{Mesh: m, t: t}, shop: unanswered(m.Router("hub"), config.RoleInterRouter)}
@@ -212,7 +279,9 @@ func TestIsolation_NewSubscriptionAtAnEdgeHasLostNothing(t *testing.T) {
 		edge.Join(s.shop)
 		wait(11)
 		s.publish(earlyMessage{to: "t/a"})
-		durableTill(edge, "t/a")
+		worker := logNumbers(s.session(edge), "$share/s/t/a", plainReceiver)
+		wait(5)
+		worker.want(t, "the worker")
 		s.wantLoss(0, "")
 	})(t)
 }
@@ -224,9 +293,10 @@ func TestIsolation_EndsAtARouterWithoutConnectors(t *testing.T) {
 		s := isolatedShop{filterNet: &filterNet{Mesh: m, t: t}, shop: m.Router("first")}
 		wait(11)
 		s.publish(earlyMessage{to: "t/a"})
-		durableTill(m.Router("second"), "t/a")
+		worker := logNumbers(s.session(m.Router("second")), "$share/s/t/a", plainReceiver)
 		m.Join("first", "second", 1)
 		wait(10)
+		worker.want(t, "the worker")
 		s.wantLoss(0, "")
 	})(t)
 }

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,16 +47,19 @@ func (n startupNet) restart(id string) *bubble.Router {
 type earlyMessage struct {
 	to                      string
 	anonymous, jms, durable bool
+	size                    int
 	leaves                  bool // the message is pre-settled, and its link ends at once
 }
 
-func (e earlyMessage) encode() []byte {
+func (e earlyMessage) encode() []byte { return e.encodeNumber(1) }
+
+func (e earlyMessage) encodeNumber(n int) []byte {
 	m := rawclient.To(e.to)
 	m.Header = &messaging.Header{Durable: e.durable}
 	if e.jms && e.anonymous {
 		m.MessageAnnotations = encoding.Map{{Key: amqp.Symbol("x-opt-jms-dest"), Value: int8(1)}}
 	}
-	return rawclient.Numbered(m, 20, 1)
+	return rawclient.Numbered(m, max(e.size, 20), uint64(n))
 }
 
 func (e earlyMessage) send(n *filterNet, r *bubble.Router) *rawclient.Sender {
@@ -85,14 +89,11 @@ func (e earlyMessage) wantWait(t *testing.T, r *bubble.Router, want time.Duratio
 }
 
 func TestStartup_EarlyMessageReachesSubscription(t *testing.T) {
-	for _, place := range []struct {
-		name, publisher, worker string
-		durable                 bool
-	}{
-		{"edge", "E", "C", false},
-		{"connector", "C", "A", false},
-		{"connector and listener", "B", "E", false},
-		{"only a listener", "A", "C", true},
+	for _, place := range []struct{ name, publisher, worker string }{
+		{"edge", "E", "C"},
+		{"connector", "C", "A"},
+		{"connector and listener", "B", "E"},
+		{"only a listener", "A", "C"},
 	} {
 		for name, e := range map[string]earlyMessage{
 			"topic":         {to: "t/a"},
@@ -109,16 +110,43 @@ func TestStartup_EarlyMessageReachesSubscription(t *testing.T) {
 					o = jmsSubscriber
 				}
 				live := logNumbers(n.session(n.Router(place.worker)), e.to, o)
-				e.durable = place.durable
 				out := e.send(n.filterNet, n.restart(place.publisher))
 				wait(5)
 				in.want(t, "the worker", 1)
-				live.want(t, "the live subscriber", 1)
+				if place.publisher != "A" { // whose neighbour is not in sight yet
+					live.want(t, "the live subscriber", 1)
+				}
 				if got := out.Result(); !e.leaves && got.Accepted != 1 {
 					t.Errorf("the publisher heard %+v", got)
 				}
 			}))
 		}
+	}
+}
+
+// Only its edge routers know the subscriptions of a lone interior router, and they need a while to connect again.
+func TestStartup_HubKeepsMessagesForItsEdges(t *testing.T) {
+	for name, e := range isolatedPublishers {
+		t.Run(name, bubbles(func(t *testing.T) {
+			o := startupOptions
+			o.Configure = func(c *config.Config) {
+				c.Listeners = slices.DeleteFunc(c.Listeners, func(l config.Listener) bool { return l.Role == config.RoleInterRouter })
+			}
+			m := bubble.NewMesh(t, o, "A")
+			m.AddEdge(startupOptions, "E").Join(m.Router("A"))
+			n := startupNet{&filterNet{Mesh: m, t: t}}
+			wait(11)
+			in := logNumbers(n.session(n.Router("E")), "$share/s/"+e.to, plainReceiver)
+			wait(1)
+			n.Router("A").Stop()
+			wait(30)
+			out := e.send(n.filterNet, n.Router("A").Restart())
+			wait(10)
+			in.want(t, "the worker", 1)
+			if got := out.Result(); got.Accepted != 1 {
+				t.Errorf("the publisher heard %+v", got)
+			}
+		}))
 	}
 }
 
@@ -139,18 +167,15 @@ func TestStartup_NeighbourComesIntoSight(t *testing.T) {
 
 // The edge router's messages wait for as long as its interior router, which has restarted too, learns the subscriptions.
 func TestStartup_EdgeWaitsForInterior(t *testing.T) {
-	for name, c := range map[string]struct {
-		interior string
-		durable  bool
-	}{"connector": {"C", false}, "only a listener": {"A", true}} {
+	for name, id := range map[string]string{"connector": "C", "only a listener": "A"} {
 		t.Run(name, bubbles(func(t *testing.T) {
 			n := newStartupNet(t)
 			in := logNumbers(n.session(n.Router("B")), "$share/s/t/a", plainReceiver)
-			n.SetLinkBetween("F", c.interior, new(bubble.Link))
-			interior := n.restart(c.interior)
+			n.SetLinkBetween("F", id, new(bubble.Link))
+			interior := n.restart(id)
 			edge := n.AddEdge(startupOptions, "F")
 			edge.Join(interior)
-			earlyMessage{to: "t/a", durable: c.durable}.send(n.filterNet, edge)
+			earlyMessage{to: "t/a"}.send(n.filterNet, edge)
 			wait(5)
 			in.want(t, "the worker", 1)
 		}))
@@ -229,6 +254,7 @@ func TestStartup_Waits(t *testing.T) {
 			o.Configure = func(c *config.Config) {
 				c.Connectors = []config.Connector{{Name: "c", Host: "nobody", Port: "1", Role: role, Cost: 1, Limits: bubble.Limits()}}
 			}
+			o = withDirectory(o, t.TempDir()) // without one, durable messages wait for as long as the router is cut off
 			if mode == config.EdgeMode {
 				return bubble.NewEdge(t, o, "E")
 			}
@@ -250,9 +276,11 @@ func TestStartup_Waits(t *testing.T) {
 		"edge of a lone router": {start: edgeOfLone, durable: 6 * time.Second},
 		"refused connector":     {start: refused(config.Interior, config.RoleInterRouter), durable: 10 * time.Second},
 		"refused uplink":        {start: refused(config.EdgeMode, config.RoleEdge)},
-		"unanswered connector":  {func(t *testing.T) *bubble.Router { return unanswered(lone(t), config.RoleInterRouter) }, 10 * time.Second, 10 * time.Second},
+		"unanswered connector": {func(t *testing.T) *bubble.Router {
+			return unanswered(bubble.NewMesh(t, withDirectory(startupOptions, t.TempDir()), "A").Router("A"), config.RoleInterRouter)
+		}, 10 * time.Second, 10 * time.Second},
 		"unanswered uplink": {func(t *testing.T) *bubble.Router {
-			return unanswered(bubble.NewEdge(t, startupOptions, "E"), config.RoleEdge)
+			return unanswered(bubble.NewEdge(t, withDirectory(startupOptions, t.TempDir()), "E"), config.RoleEdge)
 		}, 10 * time.Second, 10 * time.Second},
 		"joined": {start: func(t *testing.T) *bubble.Router {
 			return bubble.NewMesh(t, startupOptions, "A", "B").Line().Router("B")

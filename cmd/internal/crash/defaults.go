@@ -9,10 +9,16 @@ import (
 	"sluice/router/control/config"
 )
 
+// ServiceDir returns the state directory that systemd has given to the service, or "".
+func ServiceDir() string {
+	dir, _, _ := strings.Cut(os.Getenv("STATE_DIRECTORY"), ":")
+	return dir
+}
+
 // DefaultDir returns the directory for crash reports within $STATE_DIRECTORY, $XDG_STATE_HOME or ~/.local/state, in that
 // order of preference. It returns "none" if neither variable is usable and the user has no home directory.
 func DefaultDir() string {
-	if dir, _, _ := strings.Cut(os.Getenv("STATE_DIRECTORY"), ":"); dir != "" { // set by systemd
+	if dir := ServiceDir(); dir != "" {
 		return filepath.Join(dir, "crashes")
 	}
 	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {

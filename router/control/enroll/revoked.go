@@ -23,6 +23,12 @@ func (m *Member) Joined() (names []string) {
 	return names
 }
 
+// HasEdges reports whether an edge router belongs to the mesh, by the CRL in force.
+func (m *Member) HasEdges() bool {
+	l, _ := m.current()
+	return slices.ContainsFunc(l.sites, func(s Site) bool { return s.State == joined && s.Role == Edge })
+}
+
 // IsOnlyInterior reports whether no other interior router belongs to the mesh, by the CRL in force.
 func (m *Member) IsOnlyInterior() bool {
 	l, _ := m.current()

@@ -191,3 +191,12 @@ func (s *Server) MayHaveNeighbours() bool {
 	}
 	return false
 }
+
+// MayHaveEdges reports whether an edge router could connect to this router.
+func (s *Server) MayHaveEdges() bool {
+	return slices.ContainsFunc(s.Store.Listeners.All(), func(e *store.Entity[config.Listener]) bool {
+		l := e.Live.(*listener)
+		m := s.member(l.profile)
+		return l.cfg.Role == config.RoleEdge && (m == nil || m.HasEdges())
+	})
+}

@@ -1,0 +1,8 @@
+// Package recollection keeps a list of the durable subscriptions on the disk of a router that has a directory. If the router starts while
+// it cannot reach the mesh, the publishers of those subscriptions wait as they would have before, and all others do not
+// (forward/topic_isolation.go).
+//
+// The file is ID.subscriptions. It is JSON, and exists only while there is such a subscription:
+//
+//	{"version": 1, "subscriptions": [HIDDEN ADDRESS, ...]}
+package recollection

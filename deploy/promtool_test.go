@@ -127,6 +127,7 @@ var alarms = []alarm{
 	{"SluiceLoginsRefused", map[string]string{`sluice_problem{instance="a",kind="refused-login",name="",peer="10.0.0.3"}`: "1x20 stale"}, []int{15, 20}, []int{10, 21}}, // one slip is none
 	{"SluiceRefusalsPersist", map[string]string{`sluice_problem{instance="a",kind="persistent-refusal",name="TLS",peer=""}`: "1x20 stale"}, []int{5, 20}, []int{4, 21}},
 	{"SluiceMessagesFailing", map[string]string{`sluice_problem{instance="a",kind="failing-messages",name="orders",peer=""}`: "1x20 stale"}, []int{2, 20}, []int{1, 21}},
+	{"SluiceSpool", map[string]string{`sluice_problem{instance="a",kind="spool",name="a",peer=""}`: "1x10 stale"}, []int{1, 10}, []int{11}},
 	{"SluiceDeadLetters", map[string]string{`sluice_problem{instance="a",kind="dead-letters",name="orders",peer=""}`: "1x10 stale"}, []int{1, 10}, []int{11}},
 	{"SluiceJobsGivenUp", map[string]string{`sluice_problem{instance="a",kind="given-up-jobs",name="orders",peer=""}`: "1x10 stale"}, []int{1, 10}, []int{11}},
 	{"SluiceLinksRefused", map[string]string{`sluice_attaches_refused_total{instance="a"}`: "0+600x20 12000x20"}, []int{12, 20}, []int{5, 30}},

@@ -8,6 +8,7 @@ import (
 
 	"sluice/router/control/measure"
 	"sluice/router/control/web"
+	"sluice/router/spool"
 )
 
 // series are the metrics that there are, by name, with the values that each label
@@ -48,7 +49,7 @@ func exposition(t *testing.T) string {
 			Certificates: []measure.Certificate{{Profile: "p"}}, Problems: problems, Flows: []measure.Flow{{RTT: 1}},
 		},
 		{Mesh: &measure.Mesh{Routers: make([]measure.MeshRouter, 1), Neighbors: make([]measure.Neighbor, 1)}, Edge: &measure.Edge{}},
-		{Edge: &measure.Edge{Uplink: true}},
+		{Edge: &measure.Edge{Uplink: true}, Spool: spool.Status{InUse: true, Queues: []spool.QueueStatus{{Name: "a"}}}},
 	} {
 		h := web.Handler(web.Options{Metrics: web.NewMetrics(10, func() measure.Snapshot { return s })})
 		w := httptest.NewRecorder()

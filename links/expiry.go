@@ -50,6 +50,13 @@ func (d *Delivery) heedExpiry(more bool) (ready bool, refusal *amqp.Error) {
 	return true, nil
 }
 
+// LimitLifetime gives messages without a time to live one of ttl nanoseconds from now on. It is called by the sole owner of the delivery.
+func (d *Delivery) LimitLifetime(ttl, now int64) {
+	if d.Deadline == 0 && d.format == 0 {
+		d.Deadline = now + ttl
+	}
+}
+
 // propertiesLimit returns the offset up to which the expiry time is looked for. The properties have room of their own, because the
 // header and the annotations may use all of theirs.
 func (d *Delivery) propertiesLimit() int { return d.notes.section.to + d.from.peer.envelope() }
@@ -101,9 +108,11 @@ func (d *Delivery) ttlFor(p *Peer, now int64) uint32 {
 	const ms = int64(time.Millisecond)
 	var left int64
 	switch {
+	case d.Deadline == 0:
+		return d.header.TTL
 	case d.header.TTL > 0:
-		left = int64(d.header.TTL) - max((now-d.Arrived)/ms, 0)
-	case d.Deadline != 0 && p.Router:
+		left = min((d.Deadline-now+ms-1)/ms, int64(d.header.TTL))
+	case p.Router:
 		left = (d.Deadline - now + ms - 1) / ms
 	default:
 		return 0

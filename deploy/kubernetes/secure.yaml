@@ -1813,6 +1813,16 @@ spec:
               They are rejected, released, modified, expired or dropped. "sluice stat problems --all" names the client and its last error.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMessagesFailing'
   
+        - alert: SluiceSpool
+          expr: sluice_problem{kind="spool"} > 0
+          labels:
+            severity: warning
+          annotations:
+            summary: 'the stored jobs at {{ $labels.instance }} need attention'
+            description: >-
+              Their disk is filling up, fails or is damaged, or they have lost their queue. "sluice stat problems" says which.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSpool'
+  
         - alert: SluiceDeadLetters
           expr: sluice_problem{kind="dead-letters"} > 0
           labels:

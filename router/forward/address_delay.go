@@ -13,7 +13,7 @@ import (
 // waypoint. A multicast address would give them to clients too. An address with a fallback delivers what its broker has
 // delayed already, which looks the same. A queue that accepts jobs on arrival could not reject them later.
 func (t Treatment) PassesDelays() bool {
-	return t.Ingress == t.Egress && t.Distribution != Multicast && !t.Fallback && !t.AcceptQueued
+	return t.Ingress == t.Egress && t.Distribution != Multicast && !t.Fallback && !t.AcceptsOnArrival()
 }
 
 // awaitsDelay reports whether d, or any message of a batch, is scheduled and has yet to reach the broker of the address.

@@ -56,10 +56,12 @@ func (n *Anonymous) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason
 
 // rejectWaitingJobs rejects the messages of a batch if a is a work queue at which they would have to wait, because it has no
 // worker or already has waiting jobs. It returns the messages that remain. Pre-settled jobs always remain, since their
-// sender would not learn of the rejection. So do the jobs of a queue with AcceptQueued, whose senders are only slowed.
+// sender would not learn of the rejection. So do the jobs of a queue with AcceptQueued, whose senders are only slowed, and
+// those of a stored queue that has room.
 func (n *Anonymous) rejectWaitingJobs(a *Address, r *links.Receiver, batch []*links.Delivery) []*links.Delivery {
 	noWorker := a.Gate() == links.GateClosed && a.hooks().Beyond == nil // an edge router may not know of remote workers yet
-	if t := a.Control().Treatment(); !t.AwaitsWorkers() || t.AcceptsOnArrival() || (!noWorker && a.Measure().Waiting == 0) {
+	t := a.Control().Treatment()
+	if mayPass := !t.AwaitsWorkers() || t.AcceptsOnArrival() || (!noWorker && a.Measure().Waiting == 0); mayPass && !t.spoolFull {
 		return batch
 	}
 	refusal := amqp.Errorf(amqp.CondResourceLimitExceeded,

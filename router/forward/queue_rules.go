@@ -55,6 +55,8 @@ func kindOfPeer(p *links.Peer) rules.Peer {
 		return rules.Router
 	case p.Private:
 		return rules.Service
+	case p.Spool:
+		return rules.Disk
 	}
 	return rules.Client
 }

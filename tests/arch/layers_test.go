@@ -7,7 +7,7 @@ import (
 )
 
 // routerLayers are the folders of router, from below.
-var routerLayers = []string{"base", "listen", "address", "wire", "access", "forward", "broker", "peer", "control", "internal"}
+var routerLayers = []string{"base", "listen", "address", "wire", "access", "forward", "spool", "broker", "peer", "control", "internal"}
 
 // routerLayer returns the index of the layer that dir belongs to, or -1.
 func routerLayer(dir string) int {

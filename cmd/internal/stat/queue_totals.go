@@ -23,12 +23,13 @@ import (
 // queueAttributes are the keys of a row, in the order of addressTotal.row.
 var queueAttributes = []string{
 	"address", "waiting", "inProgress", "retrying", "workers", "oldestSeconds", "deadLetters", "deadLetterAddress", "complete",
+	"storedJobs", "storedBytes",
 }
 
 // trafficQuery reads the figures of a router's addresses.
 var trafficQuery = management.Query{Type: schema.Prefix + "traffic", Wanted: []string{
 	"address", "dynamic", "linkRouted", "workQueueSettings", "receivers", "brokerReceivers", "waiting", "unsettled", "underWay",
-	"retrying", "oldestJobSeconds", "deadLetters",
+	"retrying", "oldestJobSeconds", "deadLetters", "storedJobs", "storedBytes",
 }}
 
 // sectionQuery reads the address sections of a router's configuration.
@@ -52,6 +53,7 @@ type addressTotal struct {
 	deadLetterAddress                              string
 	queued, retrying, unsettled, underWay, workers int64 // queued includes retrying
 	oldestSeconds, deadLetters                     int64
+	storedJobs, storedBytes                        int64
 }
 
 // A section is an address section of a router's configuration.
@@ -295,6 +297,8 @@ func (t *addressTotal) addFigures(r *Record) {
 	t.underWay += figure("underWay")
 	t.workers += figure("receivers") + figure("brokerReceivers")
 	t.deadLetters += figure("deadLetters")
+	t.storedJobs += figure("storedJobs")
+	t.storedBytes += figure("storedBytes")
 	t.oldestSeconds = max(t.oldestSeconds, figure("oldestJobSeconds"))
 }
 
@@ -317,7 +321,7 @@ func (t *queueTotals) page(complete bool) *management.Page {
 func (t *addressTotal) row(name string, complete bool) []any {
 	queued := t.queued
 	if complete { // the other jobs under way are in transit; with a router missing, its workers might have them
-		queued = max(queued, t.underWay-t.unsettled)
+		queued = max(queued, t.underWay+t.storedJobs-t.unsettled)
 	}
 	var oldest, deadLetterAddress any
 	if queued+t.unsettled > 0 {
@@ -326,5 +330,5 @@ func (t *addressTotal) row(name string, complete bool) []any {
 	if t.deadLetterAddress != "" {
 		deadLetterAddress = t.deadLetterAddress
 	}
-	return []any{name, max(queued-t.retrying, 0), t.unsettled, t.retrying, t.workers, oldest, t.deadLetters, deadLetterAddress, complete}
+	return []any{name, max(queued-t.retrying, 0), t.unsettled, t.retrying, t.workers, oldest, t.deadLetters, deadLetterAddress, complete, t.storedJobs, t.storedBytes}
 }

@@ -106,6 +106,7 @@ var configAddresses = &View{
 		of(text, "accept-when", "acceptWhen").onlyWide(),
 		of(size, "whole", "wholeBytes").unlessZero().onlyWide(),
 		of(flagged, "groups", "messageGroups").rank(1),
+		of(age, "ttl", "ttlSeconds").unlessZero().onlyWide(),
 	},
 }
 

@@ -14,6 +14,8 @@ var queues = &View{
 			meaning("Jobs of this queue that have become dead letters so far. Unread ones wait in the row of the dead-letter address."),
 		of(text, "dead-letters-to", "deadLetterAddress").cut(16).rank(1).meaning("The queue's dead-letter address."),
 		of(flagged, "complete", "complete").onlyWide().meaning("Every router of the mesh is included."),
+		of(count, "stored", "storedJobs").onlyWide().meaning("Unfinished jobs that are on the disks of routers."),
+		of(size, "stored-bytes", "storedBytes").onlyWide().meaning("Disk space that the files of these jobs take."),
 	},
 }
 

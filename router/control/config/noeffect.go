@@ -2,7 +2,7 @@ package config
 
 // meaningless lists the attributes of an address that each distribution ignores.
 var meaningless = map[Distribution][]string{
-	Unavailable: {"redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds", "withoutReceiver", "keepSubscriptionSeconds"},
+	Unavailable: {"redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds", "withoutReceiver", "keepSubscriptionSeconds", "ttlSeconds"},
 	Multicast:   {"redeliver", "keepSubscriptionSeconds"},
 	Topic:       {"redeliver", "withoutReceiver"},
 	Balanced:    {"multicastPatienceSeconds", "keepSubscriptionSeconds"},

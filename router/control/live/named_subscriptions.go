@@ -61,9 +61,10 @@ func awaitedSubscription(a *forward.Address) *forward.Address {
 	return nil
 }
 
-// acceptsOnArrival reports whether a has acceptWhen: queued, and keeps no publisher waiting in spite of it.
+// acceptsOnArrival reports whether a accepts jobs in place of its workers, and keeps no publisher waiting in spite of it.
 func acceptsOnArrival(a *forward.Address) bool {
-	return a.Control().Treatment().AcceptQueued && !holdsPublishers(a)
+	t := a.Control().Treatment()
+	return t.AcceptsOnArrival() && !holdsPublishers(a)
 }
 
 // Unsubscribe implements management.State.

@@ -48,6 +48,7 @@ type waitClass struct {
 var waitClasses = map[links.WaitReason]waitClass{
 	"no-receiver":          {waitsFor: forReceiver},
 	"address-full":         {waitsFor: forAddress},
+	"spool-full":           {waitsFor: forAddress},
 	"multicast-full":       {waitsFor: forAddress},
 	"subscription-full":    {waitsFor: forAddress},
 	"downstream-full":      {waitsFor: forAddress},

@@ -85,6 +85,9 @@ var trafficGetters = getters[traffic.Address]{
 	"deadLetters":       func(a *traffic.Address) any { return a.DeadLetters },
 
 	"rateLimitedSenders": func(a *traffic.Address) any { return uint32(a.RateLimited) },
+
+	"storedJobs":  func(a *traffic.Address) any { return uint64(a.StoredJobs) },
+	"storedBytes": func(a *traffic.Address) any { return uint64(a.StoredBytes) },
 }
 
 func retryingJobs(a *traffic.Address) any {
@@ -116,6 +119,8 @@ func workQueueSettings(a *traffic.Address) any {
 	acceptWhen := "done"
 	if w.AcceptQueued {
 		acceptWhen = "queued"
+	} else if w.AcceptStored {
+		acceptWhen = "stored"
 	}
 	return encoding.Map{
 		{Key: "retrySeconds", Value: uint32(w.Retry.Seconds())},

@@ -16,6 +16,10 @@ type Settings struct {
 	Groups bool
 	// AcceptQueued makes a work queue accept a job on arrival.
 	AcceptQueued bool
+	// AcceptStored makes a work queue accept a job when it is on this router's disk.
+	AcceptStored bool
+	// Spooled says that the disk has jobs which new ones must not overtake, even without AcceptStored. No configuration sets it.
+	Spooled bool
 	// RetrySeconds is the least time for which a failing job is retried; 0 for the default.
 	RetrySeconds uint32
 	// DeadLetter is the address that gets the jobs which end without being processed; empty for none.
@@ -44,7 +48,10 @@ func (s *Settings) IsSerial() bool { return s.SingleActive || (s.Exclusive && !s
 
 // AcceptsOnArrival reports whether the address accepts the jobs of clients in place of a worker. Clients then get credit while
 // it has no worker.
-func (s *Settings) AcceptsOnArrival() bool { return s.WorkQueue && s.AcceptQueued }
+func (s *Settings) AcceptsOnArrival() bool { return (s.WorkQueue && s.AcceptQueued) || s.Stores() }
+
+// Stores reports whether the jobs of clients go to the disk.
+func (s *Settings) Stores() bool { return s.WorkQueue && (s.AcceptStored || s.Spooled) }
 
 // A Subscription says which kind of subscription to a topic an address stands for.
 type Subscription uint8

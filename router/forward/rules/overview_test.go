@@ -39,7 +39,7 @@ func overviewRow(r Rules) string {
 	default:
 		retry = fmt.Sprint(period.Minutes(), " minutes")
 	}
-	acceptance := [...]string{"when done", "on arrival"}[r.Acceptance(false)]
+	acceptance := [...]string{"when done", "on arrival", AcceptWhenStored: "when stored"}[r.Acceptance(false)]
 	if r.From.Accepted {
 		acceptance = "already"
 	}
@@ -62,6 +62,7 @@ func TestOverview(t *testing.T) {
 		for _, from := range senders {
 			sender := map[Origin]string{
 				client: "client", router: "router", broker: "broker", publisher: "publisher", accepted: "accepted job", deadLetter: "dead letter",
+				{Peer: Disk}: "disk",
 			}[from]
 			rows = append(rows, name+"\t"+sender+"\t"+overviewRow(Rules{a, from}))
 		}
@@ -72,6 +73,7 @@ func TestOverview(t *testing.T) {
 	add("waypoint", waypoint, client, deadLetter)
 	add("workQueue", workQueue, client, router, broker, accepted, deadLetter)
 	add("acceptWhen: queued", accepting, client, router)
+	add("acceptWhen: stored", Address{Settings: &Settings{WorkQueue: true, Redeliver: true, AcceptStored: true}}, client, Origin{Peer: Disk}, router, deadLetter)
 	add("deadLetterAddress", deadLettered, client, router, broker, accepted)
 	add("singleActive", singleActive, client, router, broker)
 	add("messageGroups", grouped, client, router, broker)

@@ -16,6 +16,7 @@ const (
 	Service      // a part of this process, such as management
 	Router       // another router, which normally still has the message
 	Broker       // a broker, which still has the message and retries it itself
+	Disk         // this router's spool, which still has the job, and whose original sender has heard accepted
 )
 
 // An Origin says from which kind of peer a message has come, and whether this router has taken responsibility for it.
@@ -145,11 +146,14 @@ const (
 	AcceptWhenDone      Acceptance = iota // when a receiver has accepted it
 	AcceptUnlessDurable                   // on arrival, unless it is durable or has expired
 	AcceptOnArrival
+	AcceptWhenStored // when it has been flushed to this router's disk, which needs no spare memory and goes on during a shutdown
 )
 
 // Acceptance returns when a message is accepted. The argument says that a neighbour which is shutting down hands it over.
 func (r Rules) Acceptance(handedOver bool) Acceptance {
 	switch {
+	case r.Stores() && (r.From.Peer == Client || r.From.DeadLetter):
+		return AcceptWhenStored
 	case r.AcceptsOnArrival() && r.From.Peer == Client:
 		return AcceptUnlessDurable
 	case r.WorkQueue && handedOver:
@@ -183,7 +187,7 @@ func (r Rules) RetryPeriod(m Retried) time.Duration {
 		return Forever
 	case r.RetrySeconds != 0:
 		return time.Duration(r.RetrySeconds) * time.Second
-	case r.DeadLetter == "" && (r.From.DeadLetter || m.Unattended): // giving it up would lose it
+	case r.DeadLetter == "" && (r.From.DeadLetter || m.Unattended || r.From.Peer == Disk): // giving it up would lose it
 		return Forever
 	case r.Subscription == Durable:
 		return BriefRetry

@@ -52,7 +52,9 @@ type Address struct {
 	LastFailure *links.Failure // of a receiver here; nil for none
 	DeadLetters uint64         // jobs that this router has moved from the address to a dead-letter address
 	RateLimited int            // senders that wait for their turn under their user's rate limit
-	workQueue   *WorkQueue     // unexported, because public signatures lead to Address
+	StoredJobs  int            // on this router's disk
+	StoredBytes int64
+	workQueue   *WorkQueue // unexported, because public signatures lead to Address
 }
 
 // WorkQueueOf returns the description of a work queue, or nil for another address.
@@ -63,14 +65,14 @@ func SetWorkQueue(a *Address, w *WorkQueue) { a.workQueue = w }
 
 // A WorkQueue has the settings of a work queue at one router, and figures about its jobs there.
 type WorkQueue struct {
-	Paused                     int   // waiting jobs that all workers have failed, and that are not yet due for a retry
-	Retrying                   int   // waiting jobs that have failed, including the paused ones
-	Oldest                     int64 // when the oldest known job arrived, by clock.Now; 0 if there is none
-	Retry, UnsettledTimeout    time.Duration
-	DeadLetter                 string // the dead-letter address, with the prefix of the queue's tenant
-	AcceptQueued, SingleActive bool
-	MessageGroups              bool
-	DeadLettersWait            bool // jobs have been given up, and wait for room at the dead-letter address
+	Paused                      int   // waiting jobs that all workers have failed, and that are not yet due for a retry
+	Retrying                    int   // waiting jobs that have failed, including the paused ones
+	Oldest                      int64 // when the oldest known job arrived, by clock.Now; 0 if there is none
+	Retry, UnsettledTimeout     time.Duration
+	DeadLetter                  string // the dead-letter address, with the prefix of the queue's tenant
+	AcceptQueued, SingleActive  bool
+	MessageGroups, AcceptStored bool
+	DeadLettersWait             bool // jobs have been given up, and wait for room at the dead-letter address
 }
 
 // NoteArrival includes a job in Oldest.

@@ -18,6 +18,8 @@ import (
 
 // A Mesh is all routers in a test's bubble.
 type Mesh struct {
+	stateDir string // of the routers with Options.Disk
+
 	*network
 	T       testing.TB
 	routers []*Router

@@ -1,6 +1,7 @@
 package bubble
 
 import (
+	"math/rand/v2"
 	"slices"
 
 	"sluice/router/control/config"
@@ -51,4 +52,12 @@ func (r *Router) ReloadWith(rules ...config.Address) {
 	if _, err := r.Reload(&c); err != nil {
 		r.T.Fatal(err)
 	}
+}
+
+// PowerCut is like Crash, and then leaves the router's disk as a power cut at this moment would.
+func (r *Router) PowerCut(rng *rand.Rand) {
+	left := r.o.Disk.PowerCut(rng)
+	r.Crash()
+	r.Ended()
+	r.o.Disk.Restore(left)
 }

@@ -24,6 +24,7 @@ import (
 	"sluice/router/control/oauth/oauthtest"
 	"sluice/router/forward"
 	"sluice/router/forward/credit"
+	"sluice/router/spool/spooltest"
 )
 
 // Options are configuration. What is zero is as in Limits and Address.
@@ -57,6 +58,8 @@ type Options struct {
 	PipeBytes int
 	// LogLevels are kept among the recent lines of the log; 0 for none.
 	LogLevels logging.Mask
+	// Disk, if set, gives the routers a spool on this simulated disk.
+	Disk *spooltest.Disk
 	// Configure, if set, makes final changes to the configuration.
 	Configure func(*config.Config)
 }
@@ -153,7 +156,14 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 	m.applyStreamAll(c)
 	levels := o.LogLevels
 	logs := logging.New(logging.Options{Stderr: io.Discard, Stdout: io.Discard, Levels: &levels})
-	made, err := router.New(router.Options{Config: c, Logs: logs, Sockets: &host{m.network, id}, Embedded: true, NumberFromOne: !o.RandomNumbers})
+	options := router.Options{Config: c, Logs: logs, Sockets: &host{m.network, id}, Embedded: true, NumberFromOne: !o.RandomNumbers}
+	if o.Disk != nil {
+		if m.stateDir == "" { // for the list of durable subscriptions, which is a real file
+			m.stateDir = m.T.TempDir()
+		}
+		options.Disk, options.StateDirectory = o.Disk, m.stateDir
+	}
+	made, err := router.New(options)
 	if err != nil {
 		m.T.Fatal(err)
 	}

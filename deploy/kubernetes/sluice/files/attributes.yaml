@@ -69,6 +69,8 @@ router:
   managementFileAccess: ["none", "local", "any"]
   traceCollector: []
   traceOneIn: []
+  spoolDirectory: []
+  spoolLimit: []
 sslProfile:
   ciphers: []
   protocols: []
@@ -253,12 +255,13 @@ address:
   singleActive: []
   retrySeconds: []
   deadLetterAddress: []
-  acceptWhen: ["done", "queued"]
+  acceptWhen: ["done", "queued", "stored"]
   wholeBytes: []
   keepSubscriptionSeconds: []
   selector: []
   clientId: []
   messageGroups: []
+  ttlSeconds: []
 linkRoute:
   prefix: []
   pattern: []

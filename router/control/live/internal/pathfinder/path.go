@@ -126,7 +126,7 @@ func (t *pathFinder) enter(s *trace.Step, p passage) {
 	otherwise := trace.Verdict{Status: trace.Waits, Reason: "there is no receiver, so senders get no credit"}
 	released := trace.Verdict{Status: trace.Released, Reason: "there is no receiver"}
 	// A job is treated as on a link to the address. A queue that accepts jobs on arrival gives credit without a worker.
-	if rule := t.Shared.Treatment(t.name(p)); (p.Via == trace.ViaAnonymous && rule.WorkQueue) || (p.Via == trace.ViaSender && rule.AcceptQueued) {
+	if rule := t.Shared.Treatment(t.name(p)); (p.Via == trace.ViaAnonymous && rule.WorkQueue) || (p.Via == trace.ViaSender && rule.AcceptsOnArrival()) {
 		p.Via = trace.ViaSender
 		otherwise.Reason = "there is no receiver, so the message stays in the work queue"
 	}

@@ -34,6 +34,20 @@ var rules = []rule{
 	{kind: measure.ShortMemory, find: shortMemory, heading: "Router %s is short of memory"},
 	{kind: measure.CertificateEnds, find: certificates, heading: "Certificate of sslProfile %q needs attention"},
 
+	// spool.go
+	{kind: measure.Spool, find: failingSpool, heading: "The disk of router %s fails"},
+	{
+		kind: measure.Spool, grace: shortGrace, find: fullSpools, heading: "The spool has no room for %q",
+		others: "other queues have no room in the spool of router %s", seeAll: seeQueues,
+	},
+	{kind: measure.Spool, find: nearlyFullSpool, heading: "The spool of router %s is nearly full"},
+	{kind: measure.Spool, find: damagedSpool, heading: "The spool of router %s is damaged"},
+	{
+		kind: measure.Spool, grace: shortGrace, find: orphanedQueues, heading: "Stored jobs of %q have no queue",
+		others: "other addresses have stored jobs and no queue at router %s", seeAll: seeQueues,
+	},
+	{kind: measure.Spool, find: abandonedSpools, heading: "Stored jobs of router %s are abandoned"},
+
 	// refusals.go
 	{
 		kind: measure.ClosedForMemory, find: closedForMemory, heading: "Client closed for lack of memory",

@@ -15,6 +15,7 @@ import (
 	"sluice/router/control/tlsprofile"
 	"sluice/router/forward/quota"
 	"sluice/router/peer/drift"
+	"sluice/router/spool"
 )
 
 // A Snapshot holds the facts about a router that the rules read. It leaves out links and addresses that are idle and
@@ -30,6 +31,7 @@ type Snapshot struct {
 	Crash          *measure.Crash // nil if there was none, or its report has been deleted
 	FailedReload   *FailedReload
 	Memory         Memory
+	Spool          spool.Status
 	JobOwners      []JobOwner
 	Refusals       []refusals.Row // the most frequent first
 	Certificates   []measure.Certificate

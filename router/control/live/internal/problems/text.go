@@ -37,6 +37,7 @@ const (
 	seeLinks         = "sluice stat links"
 	seeMesh          = "sluice mesh list"
 	seeMeshProblems  = "sluice stat problems --all"
+	seeQueues        = "sluice stat queues"
 	seeRefusals      = "sluice stat refusals"
 	seeSections      = "sluice stat config-addresses"
 	seeStuckLinks    = "sluice stat links --stuck"

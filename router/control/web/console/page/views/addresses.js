@@ -135,7 +135,7 @@ const limitsRetries = (queue) => Boolean(queue.retrySeconds || queue.deadLetterA
 function queueSummary(queue) {
   const retries = [`retries for ${retryPeriod(queue)}`, queue.deadLetterAddress && [", dead letters to ", linkTo("addresses", queue.deadLetterAddress)]];
   const parts = [
-    queue.singleActive && "single active", queue.messageGroups && "message groups", queue.acceptWhen === "queued" && "accepted when queued",
+    queue.singleActive && "single active", queue.messageGroups && "message groups", queue.acceptWhen !== "done" && `accepted when ${queue.acceptWhen}`,
     limitsRetries(queue) && retries,
   ].filter(Boolean);
   return parts.length > 0 && h("small", { class: "quiet" }, parts.map((part, i) => [i > 0 && ", ", part]));
@@ -146,7 +146,7 @@ function workQueueCard({ workQueue: queue, distribution }) {
   const worker = queue.singleActive ? "a single active worker" : `the ${distribution === "closest" ? "nearest" : "least busy"} worker`;
   return facts("Work queue", {
     "Jobs go to": queue.messageGroups ? `${worker}, one of each message group at a time` : worker,
-    "A job is accepted": queue.acceptWhen === "queued" ? "when it is queued, unless it is durable" : "when it is done",
+    "A job is accepted": queue.acceptWhen === "queued" ? "when it is queued, unless it is durable" : `when it is ${queue.acceptWhen}`,
     "Retries": `for ${retryPeriod(queue)}${limitsRetries(queue) ? "" : ", or without a limit if nobody would resend the job"}`,
     "Worker timeout": queue.unsettledTimeoutSeconds ? period(queue.unsettledTimeoutSeconds) : "none",
     "Dead-letter address": queue.deadLetterAddress ? linkTo("addresses", queue.deadLetterAddress) : "none",

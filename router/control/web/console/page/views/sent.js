@@ -51,6 +51,7 @@ const UNKNOWN = "Not all routers answer, so this page cannot check what became o
  */
 async function explainAcceptance(page, address, before, accepted) {
   const after = await countOutcomes(page, address), queue = after.workQueueSettings;
+  if (queue?.acceptWhen === "stored") return "Stored: the router has the message on its disk, and has not waited for a worker.";
   if (queue?.acceptWhen === "queued") return "Queued: the router has accepted the message without waiting for a worker.";
   if (!before.complete || !after.complete) return `${accepted} ${UNKNOWN}`; // the sums may be those of different routers
   const risen = Object.fromEntries(COUNTS.map((name) => [name, Math.max(0, after[name] - before[name])]));

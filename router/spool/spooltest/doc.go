@@ -1,0 +1,2 @@
+// Package spooltest has a simulated disk for package spool. It can fill up, fail, and lose its power.
+package spooltest

@@ -54,6 +54,15 @@ func (r *Reserve) HasCopy() bool { return r.copy != nil }
 // Withholds reports whether the publisher's outcome waits for Answer.
 func (r *Reserve) Withholds() bool { return r.awaited != nil }
 
+// IsNeeded reports whether the Reserve is still of use. It is not if it has nothing left, or if its publisher has lost its connection
+// without an outcome, and so has to send the message again.
+func (r *Reserve) IsNeeded() bool {
+	if d := r.awaited; d != nil {
+		return !d.Settled() || (r.copy != nil && !d.Disowned())
+	}
+	return r.copy != nil
+}
+
 // Job returns a new delivery of the message for one more subscription. While the outcome is withheld, it waits for that of the job too.
 // Otherwise the job counts as accepted by this router.
 func (r *Reserve) Job() *Delivery {

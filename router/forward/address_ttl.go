@@ -9,10 +9,10 @@ import (
 // like that of an absolute-expiry-time, and a receiver gets the message as it was sent.
 
 // limitLifetimes applies the TTL to a batch that enters the address. It turns the shares of a named subscription into jobs for that. Other
-// shares belong to a topic, which has applied its own.
+// shares belong to a topic, which has applied its own. A stored job keeps the lifetime with which it was accepted.
 func (a lockedAddress) limitLifetimes(batch []*links.Delivery, by *transport.Conn) {
 	for i, d := range batch {
-		if d.Deadline != 0 || (d.Shares() > 0 && a.named() == nil) {
+		if d.Deadline != 0 || d.Job().IsStored() || (d.Shares() > 0 && a.named() == nil) {
 			continue
 		}
 		batch[i] = a.unshare(d, by)

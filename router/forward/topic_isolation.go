@@ -23,7 +23,7 @@ import (
 // The publisher's outcome is withheld meanwhile if a durable subscription is likely to exist (Recollection). All other messages are
 // accepted, and kept as those of a loose subscription are. A message that is streamed, or for which there is no room, cannot be kept. If
 // a subscription turns out to have missed it, it is rejected if its outcome is withheld, and otherwise counted. That loss is never
-// certain: routers do not exchange the age of a subscription.
+// certain: routers do not exchange the age of a subscription. topic_catch_up.go makes the jobs.
 
 const (
 	// maxIsolationBytes bounds the memory of the list of topics. Each takes its name and isolationTopicBytes.
@@ -34,6 +34,7 @@ const (
 	// withheld messages have as much again.
 	maxReserveBytes = 16 << 20
 	reserveDivisor  = 32
+	pointerBytes    = 8
 )
 
 var notKeptOutcome = messaging.Rejected(amqp.Errorf(amqp.CondResourceLimitExceeded,
@@ -50,17 +51,23 @@ type Recollection struct {
 // An isolation has what an isolated router has published. Its lock may be taken under that of an address.
 type isolation struct {
 	before Recollection // constant
+	turn   publishingTurn
 
 	mu      lock.Mutex[isolation] // guards the fields below
-	ended   bool
-	expects bool // another router may connect at any moment, and know newer subscriptions than before does
+	ended   bool                  // only the last jobs remain to be made
+	expects bool                  // another router may connect at any moment, and know newer subscriptions than before does
 
 	topics     map[string]*isolatedTopic
 	topicBytes int
 	unlisted   uint64 // messages of the topics for which there was no room
 
 	kept                         []keptEvent // in the order of publication
+	pruneAt                      int         // the length of kept at which to look for needless events
 	acceptedBytes, withheldBytes int64
+
+	older  []*subscriber // the subscriptions that are older than the router's knowledge of them; an element is nil once that has ended
+	served int           // how many of them have been offered the kept events
+	isDue  bool          // servePosted has been posted
 }
 
 // An isolatedTopic is a topic to which an isolated router has published.
@@ -74,30 +81,22 @@ type isolatedTopic struct {
 	delegated uint64 // messages whose jobs an edge router has made, for the subscriptions that it knows
 }
 
-type keptEvent struct {
-	links.Reserve
-	topic *isolatedTopic
-}
-
 // BeginIsolation is called when a router that expects other routers starts.
 func (t *Topics) BeginIsolation(before Recollection) {
 	t.isolation.Store(&isolation{before: before, expects: true, topics: make(map[string]*isolatedTopic)})
 }
 
-// EndIsolation is called when the router has learnt the named subscriptions, or expects no other router any more. The caller holds
-// no lock of an address.
+// EndIsolation is called when the router has learnt the named subscriptions, or expects no other router any more. It takes effect when
+// the last jobs have been made.
 func (t *Topics) EndIsolation() {
-	x := t.isolation.Swap(nil)
+	x := t.isolated()
 	if x == nil {
 		return
 	}
 	x.mu.Lock()
-	kept := x.kept
-	x.ended, x.kept = true, nil
-	x.mu.Unlock()
-	for i := range kept {
-		kept[i].End()
-	}
+	defer x.mu.Unlock()
+	x.ended = true
+	x.serveLater(t)
 }
 
 // IsIsolated reports whether the router may lack named subscriptions because of its start.
@@ -183,37 +182,57 @@ func (x *isolation) withholds(topic *isolatedTopic, d *links.Delivery) bool {
 	return !d.Settled() && !d.Presettled() && (topic.remembered || (d.Durable() && topic.lasts && isUnsure))
 }
 
-// keep makes the Reserve of a single message, and returns the delivery that takes its place.
-func (x *isolation) keep(t *Topics, name string, d *links.Delivery, by *transport.Conn) *links.Delivery {
+// keep makes the Reserve of a single message that goes to the subscriptions in to, and returns the delivery that takes its place. It first
+// makes the jobs that are due, so that the message cannot overtake them. The caller holds no lock of an address.
+func (x *isolation) keep(t *Topics, name string, d *links.Delivery, to []*subscriber, by *transport.Conn) *links.Delivery {
+	x.turn.mu.Lock()
+	defer x.turn.mu.Unlock()
+	var made catchUp
+	defer made.enqueue(by)
 	topic, listed := x.lockTopic(t, name)
 	defer x.mu.Unlock()
+	x.serve(&made)
 	if x.ended {
 		return d
 	}
-	withholds, used := x.withholds(topic, d), &x.acceptedBytes
-	if withholds {
-		used = &x.withheldBytes
+	e := keptEvent{conn: d.From().Conn(), topic: topic, isWithheld: x.withholds(topic, d), got: x.share(to)}
+	if size := d.ReserveBytes() + int64(len(name)+len(e.got)*pointerBytes); x.hasRoom(d, e.isWithheld, size) {
+		e.bytes = size
+		*x.budget(e.isWithheld) += size
 	}
-	room, memory := int64(maxReserveBytes), d.Holder().Pool()
-	if limit := memory.Limit(); limit != 0 {
-		room = min(room, limit/reserveDivisor)
+	if e.bytes > 0 || e.isWithheld {
+		d, e.Reserve = d.Reserve(e.bytes > 0, e.isWithheld, by)
 	}
-	size := d.ReserveBytes() + int64(len(name))
-	copies := *used+size <= room && d.CanCopy() && !memory.Short()
-	if copies {
-		*used += size
+	for _, s := range x.older { // the message may have been matched before the router had learnt of s
+		if s != nil && topic.feeds(&s.spec) && (e.HasCopy() || s.filter.Load() == nil) { // more likely, a filter has refused it
+			made.offer(&e, s)
+		}
 	}
 	switch {
-	case copies || withholds:
-		rest, reserve := d.Reserve(copies, withholds, by)
-		x.kept = append(x.kept, keptEvent{reserve, topic})
-		return rest
+	case e.IsNeeded():
+		x.add(e)
 	case listed:
 		topic.missed++
 	default:
 		x.unlisted++
 	}
 	return d
+}
+
+func (x *isolation) budget(isWithheld bool) *int64 {
+	if isWithheld {
+		return &x.withheldBytes
+	}
+	return &x.acceptedBytes
+}
+
+// hasRoom reports whether a copy of d with this size can be kept.
+func (x *isolation) hasRoom(d *links.Delivery, isWithheld bool, size int64) bool {
+	room, memory := int64(maxReserveBytes), d.Holder().Pool()
+	if limit := memory.Limit(); limit != 0 {
+		room = min(room, limit/reserveDivisor)
+	}
+	return *x.budget(isWithheld)+size <= room && d.CanCopy() && !memory.Short()
 }
 
 // noteDelegated counts n messages whose jobs an edge router has made.
@@ -223,16 +242,16 @@ func (x *isolation) noteDelegated(t *Topics, name string, n int) {
 	topic.delegated += uint64(n)
 }
 
-// keepIfIsolated keeps d, which is being published at a, unless another router makes its jobs. It returns the delivery that takes its
+// keepIfIsolated keeps d, which is being published at a to the subscriptions in to, unless another router makes its jobs. It returns the delivery that takes its
 // place. While the router is isolated, publishMatched passes single messages.
-func (p *batchRouter) keepIfIsolated(a *Address, d *links.Delivery) *links.Delivery {
+func (p *batchRouter) keepIfIsolated(a *Address, d *links.Delivery, to []*subscriber) *links.Delivery {
 	t := p.topicsOf(a)
 	switch x := t.isolated(); {
 	case x == nil, d.FromInterior(), p.goesUp && !p.makesJobs:
 	case a.IsUpstreamFeed(), provenanceOf(d).jobsMade:
 		x.noteDelegated(t, p.name, d.Len())
 	default:
-		return x.keep(t, p.name, d, p.r.Conn())
+		return x.keep(t, p.name, d, to, p.r.Conn())
 	}
 	return d
 }
@@ -252,7 +271,7 @@ func (t *Topics) dropUnwanted(topic string, d *links.Delivery, by *transport.Con
 		if one.ClaimsTopic() {
 			one.DropTopicClaim()
 		}
-		drop(x.keep(t, topic, one, by))
+		drop(x.keep(t, topic, one, nil, by))
 	})
 }
 
@@ -260,91 +279,12 @@ func (t *Topics) dropUnwanted(topic string, d *links.Delivery, by *transport.Con
 func (a *Address) dropUnwanted(d *links.Delivery, by *transport.Conn) {
 	drop := func(d *links.Delivery) { a.dropUnmatched(d, by) }
 	switch active := a.hooks().Active; {
-	case active == nil, a.implicit() != nil: // an implicit topic has published the message
+	case active == nil, a.implicit() != nil, a.subscriber() != nil: // the message has been published
 		drop(d)
 	case a.class() == address.Mobile:
 		active.Topics.dropUnwanted(a.name(), d, by, drop)
 	default:
 		active.Topics.dropUnwanted("", d, by, drop)
-	}
-}
-
-// noteLearnt is called when the router begins to publish to a named subscription.
-func (a lockedAddress) noteLearnt() {
-	x := a.topic.isolated()
-	if x == nil {
-		return
-	}
-	n := a.named()
-	x.mu.Lock()
-	n.missedEvents = int32(len(x.kept))
-	x.mu.Unlock()
-	if n.life.IsForeign(a.lifeFacts()) {
-		a.catchUp(true)
-	}
-}
-
-// CatchUp is called when an edge router has said that it has known the named subscription with this hidden address from before its
-// present connection. The caller must hold no address lock.
-func (t *Topics) CatchUp(name string) {
-	if t.IsIsolated() {
-		t.withHidden(name, func(a *Address) {
-			la := a.lock()
-			defer la.release()
-			if la.named().exists() {
-				la.catchUp(false)
-			}
-		})
-	}
-}
-
-// catchUp gives a named subscription the messages that were published before the router had learnt of it, once. The argument says
-// that the edge routers may not have known the subscription either.
-func (a lockedAddress) catchUp(isNewToEdges bool) {
-	x, s := a.topic.isolated(), a.subscriber()
-	if x == nil || s.named.hasCaughtUp {
-		return
-	}
-	s.named.hasCaughtUp = true
-	if s.aliasOf != "" && a.topic.HasAlias(s.aliasOf) { // the router has known it under its other name
-		return
-	}
-	jobs := make(map[*transport.Conn][]*links.Delivery)
-	x.mu.Lock()
-	lost := x.unlisted
-	for _, topic := range x.topics {
-		if topic.feeds(&s.spec) {
-			lost += topic.missed
-			if isNewToEdges {
-				lost += topic.delegated
-			}
-		}
-	}
-	var latest *isolatedTopic
-	matches := false
-	for i := range min(int(s.named.missedEvents), len(x.kept)) {
-		e := &x.kept[i]
-		if e.topic != latest {
-			latest, matches = e.topic, e.topic.feeds(&s.spec)
-		}
-		switch {
-		case !matches:
-		case e.HasCopy() && !a.memory().Short():
-			d := s.own(e.Job())
-			d.Redirect(knownName(a.Key), latest.name)
-			d.Origin = 0
-			jobs[d.From().Conn()] = append(jobs[d.From().Conn()], d)
-		case e.Withholds():
-			e.Answer(notKeptOutcome)
-		case e.HasCopy():
-			lost++
-		}
-	}
-	x.mu.Unlock()
-	a.countUnevaluated(int(lost), lossIsolated)
-	for conn, batch := range jobs {
-		s.matched.Add(uint64(len(batch)))
-		conn.PostFunc(nil, func() { s.a.enqueue(batch, conn) })
 	}
 }
 

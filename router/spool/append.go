@@ -189,7 +189,8 @@ func (j *journal) beginDraft(p past, front []byte, now int64) (*draft, error) {
 		return nil, errNoRoom
 	}
 	s, err := j.create(newSuffix, now)
-	if s.size = size; err != nil {
+	s.size = size
+	if err != nil {
 		j.discard(s)
 		return nil, err
 	}

@@ -105,6 +105,8 @@ func (in *intake) store(now int64) (more bool) {
 		err = in.writeBatch(now)
 	}
 	switch {
+	case errors.Is(err, errNoRoom) && in.shedUpload():
+		return true
 	case err != nil:
 		in.block(err, now)
 	case len(in.waiting) == 0: // senders go on only when those that have waited are stored

@@ -304,7 +304,8 @@ func (s *segment) copyUnfinished(to *segment) error {
 			return err
 		}
 		for _, r := range records {
-			if at = r.at + r.size; !s.isMarked(r.index) && err == nil {
+			at = r.at + r.size
+			if !s.isMarked(r.index) && err == nil {
 				end := int64(r.to + checksumBytes)
 				_, err = to.file.WriteAt(chunk.Bytes()[end-r.size:end], to.end)
 				to.moved[r.index], to.end = to.end, to.end+r.size

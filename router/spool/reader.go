@@ -89,7 +89,8 @@ func (j *journal) readOn(to reader, want int64, records *[]record, now int64) (a
 	*records = list
 	for i := range list {
 		r := &list[i]
-		if p.at = r.at + r.size; r.index < p.index || r.index >= s.count {
+		p.at = r.at + r.size
+		if r.index < p.index || r.index >= s.count {
 			continue
 		}
 		j.lose(to, s, p.index, r.index)

@@ -76,7 +76,8 @@ func (r *room) addLocked(s *share, n int64) {
 	if s.tenant == "" {
 		return
 	}
-	if r.tenants[s.tenant] += n; r.tenants[s.tenant] == 0 {
+	r.tenants[s.tenant] += n
+	if r.tenants[s.tenant] == 0 {
 		delete(r.tenants, s.tenant)
 	}
 }

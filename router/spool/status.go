@@ -56,6 +56,22 @@ func (s *Spool) NoteDeadLetter(key string) {
 	s.tallyLocked(key).add(Counts{DeadLetters: 1})
 }
 
+// Backlog returns how many jobs of an address are on the disk, and how many of these are only there. The receiver s may be nil.
+func (s *Spool) Backlog(key string) (jobs, unsent int) {
+	if s == nil {
+		return 0, 0
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	q := s.queues[key]
+	if q == nil {
+		return 0, 0
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.status.Jobs, q.status.Unsent
+}
+
 // A QueueStatus describes the stored jobs of one address.
 type QueueStatus struct {
 	Key, Name string

@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"errors"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -432,7 +433,7 @@ func TestStored_NoChangeOfConfigurationDeletesAJob(t *testing.T) {
 			d.store(jobs{to: c.to, count: 1500})
 			d.ReloadWith()
 			wait(2)
-			d.Inside().Problems()
+			wantProblems(t, "no job has been given up", d.Router)
 			wait(400)
 			wantProblem(t, d.Router, measure.Spool, "1500 jobs", "no longer has")
 
@@ -486,7 +487,7 @@ func TestStored_DirectoryIsNeverGuessedOrShared(t *testing.T) {
 	start := func(routerSection string) (*router.Router, error) {
 		text := "router: {" + routerSection + "}\nlistener: [{host: 127.0.0.1, port: 0}]\naddress: [{prefix: q, workQueue: true, acceptWhen: stored}]"
 		c, mistakes := config.LoadText("sluice.yaml", text, config.Options{})
-		if len(mistakes) > 0 {
+		if c == nil {
 			t.Fatal(mistakes)
 		}
 		return router.New(router.Options{Config: c})
@@ -532,4 +533,93 @@ func TestTTLSeconds(t *testing.T) {
 			}))
 		}
 	}
+}
+
+// The jobs have been rejected, and wait for a dead-letter queue that has no room.
+func TestStored_StopKeepsPendingDeadLetters(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		q := storedQueue
+		q.DeadLetterAddress = "failed"
+		d := newDepot(t, storedOptions(q, config.Address{Prefix: "failed", WorkQueue: true, AcceptWhen: "stored"}))
+		d.store(jobs{to: "q", count: 10})
+		d.disk.SetCapacity(1)
+		wait(2)
+		d.send(jobs{to: "failed", first: 10, count: 1})
+		d.answerAll("q", messaging.Rejected(nil), 2)
+		d.Stop()
+		d.Ended()
+		d.disk.SetCapacity(0)
+		d.Router = d.Restart()
+		worker := logNumbers(d.client(), "q", busyWorker)
+		wait(1)
+		worker.want(t, "the worker", numbers(0, 10)...)
+	})(t)
+}
+
+func TestStored_UploadsDoNotWaitForEachOther(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		q := storedQueue
+		q.StreamAll = true
+		o := storedOptions(q)
+		o.Configure = func(c *config.Config) { c.Router.SpoolLimit = 2 << 20 }
+		d := newDepot(t, o)
+		worker := logNumbers(d.client(), "q", busyWorker)
+		var senders []*rawclient.Sender
+		for n := range 3 {
+			out, job := d.client().MustSender("q", rawclient.SenderOptions{}), jobs{to: "q", size: 900_000}.encode(n)
+			senders = append(senders, out)
+			go func() {
+				_ = out.Stream(int64(len(job)), io.MultiReader(bytes.NewReader(job[:800_000]), pause{}, bytes.NewReader(job[800_000:])), false)
+			}()
+		}
+		wait(10)
+		accepted, rejected := 0, 0
+		for _, out := range senders {
+			accepted, rejected = accepted+out.Result().Accepted, rejected+out.Result().Rejected
+		}
+		if accepted != 2 || rejected != 1 || worker.count() != 2 {
+			t.Errorf("%d jobs are accepted, %d rejected and %d delivered", accepted, rejected, worker.count())
+		}
+	})(t)
+}
+
+// A pause is an empty reader that takes a second.
+type pause struct{}
+
+func (pause) Read([]byte) (int, error) {
+	time.Sleep(time.Second)
+	return 0, io.EOF
+}
+
+// Neither job fits into memory twice. The one without a worker stays on the disk, and does not keep the other there.
+func TestStored_LargeJobsInLittleMemory(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		o := storedOptions(storedQueue)
+		o.MemoryLimit = 32 << 20
+		d := newDepot(t, o)
+		d.store(jobs{to: "q/absent", count: 1, size: 20_000_000})
+		d.store(jobs{to: "q/served", count: 2, size: 20_000_000})
+		d.Stop()
+		d.Router = d.Restart()
+		worker := logNumbers(d.client(), "q/served", busyWorker)
+		wait(10)
+		worker.want(t, "the worker", 0, 1)
+	})(t)
+}
+
+func TestStored_NewTTLSparesTheBacklog(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		d, q := newDepot(t, storedOptions()), storedQueue
+		d.ReloadWith(q)
+		d.store(jobs{to: "q", count: 1500})
+		q.TTL = time.Second
+		d.ReloadWith(q)
+		wait(5)
+		worker := logNumbers(d.client(), "q", rawclient.ReceiverOptions{})
+		for range 3 {
+			worker.AddCredit(500)
+			wait(3)
+		}
+		worker.want(t, "the worker", numbers(0, 1500)...)
+	})(t)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	peer "sluice/amqp/amqptest"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
@@ -299,4 +300,45 @@ func TestIsolation_EndsAtARouterWithoutConnectors(t *testing.T) {
 		worker.want(t, "the worker")
 		s.wantLoss(0, "")
 	})(t)
+}
+
+// A publisher that times out and tries again leaves neither memory nor repeats behind.
+func TestIsolation_AbandonedAttemptsAreForgotten(t *testing.T) {
+	var worker *numberLog
+	subscribe := func(s isolatedShop) { worker = logNumbers(s.session(s.office), "$share/s/t/a", plainReceiver) }
+	onIsolatedShops(t, false, subscribe, func(s isolatedShop) {
+		e := earlyMessage{to: "t/a", durable: true, size: 10_000}
+		for range 20 {
+			p := s.shop.Sender("out", "t/a")
+			for id := range uint32(50) {
+				p.Write(peer.With(peer.Transfer(0, id), e.encode()))
+			}
+			wait(1)
+			p.Drop()
+		}
+		wait(1)
+		if held := s.shop.Memory().InUse(); held > 4<<20 {
+			s.t.Errorf("the router holds %d bytes", held)
+		}
+		out := s.sendNumbers(e, 3)
+		s.reconnect()
+		s.wantOutcomes(out, 3, 0)
+		worker.want(s.t, "the worker", 1, 2, 3)
+	})
+}
+
+// A publisher that connects anew for each message must not end on an old value.
+func TestIsolation_OrderAcrossConnections(t *testing.T) {
+	var worker *numberLog
+	subscribe := func(s isolatedShop) { worker = logNumbers(s.session(s.office), "$share/s/t/a", plainReceiver) }
+	onIsolatedShops(t, false, subscribe, func(s isolatedShop) {
+		for n := range 10 {
+			out := s.session(s.shop).MustSender("t/a", rawclient.SenderOptions{})
+			s.check(out.Send(earlyMessage{to: "t/a"}.encodeNumber(n), false))
+			s.check(out.WaitSettled(1))
+			shortly()
+		}
+		s.reconnect()
+		worker.want(s.t, "the worker", numbers(0, 10)...)
+	})
 }

@@ -62,7 +62,7 @@ func (p *problem) blocks(connection string) bool {
 	case measure.NoReceivers, measure.AbsentSubscription, measure.StuckReceiver, measure.StuckGroup, measure.SlowSubscriber,
 		measure.WaitingStream, measure.RedeliveryQuota, measure.SlowFilters, measure.FailingAutoLink, measure.RefusedTopic, measure.WrongSpelling:
 		return true
-	case measure.FullAddress, measure.UnsettledLimit: // with a connection, they are limits of one sender
+	case measure.FullAddress, measure.Spool, measure.UnsettledLimit: // with a connection, they are limits of one sender
 		return p.Connection == "" || p.Connection == connection
 	case measure.FailingMessages: // with a cause, it only counts the outcomes that senders have had
 		return p.Cause == ""
@@ -122,6 +122,7 @@ const maxSearchedLinks = 10_000
 
 // A Wait describes a sending link that is held up. It is zero if the router does not say.
 type Wait struct {
+	SpoolFull   bool   // the router's disk has no room for the address, or fails
 	Connection  string // the number of the link's connection
 	DeadLetters string // the dead-letter address at which the link's jobs wait
 	Durable     bool   // the link's jobs are durable, so the queue does not accept them on arrival
@@ -151,6 +152,7 @@ func SenderWait(ctx context.Context, c management.Caller, link string) Wait {
 				continue
 			}
 			wait := Wait{Durable: m["waitReason"] == "durable-job", RateLimited: m["waitReason"] == "rate-limit"}
+			wait.SpoolFull = m["waitReason"] == "spool-full"
 			wait.Connection, _ = m["connectionId"].(string)
 			if m["waitReason"] == "dead-letter" {
 				key, _ := m[waitsForAddress].(string)

@@ -20,6 +20,7 @@ func (b *builder) checkTogether() {
 	b.checkConnectAddresses()
 	b.checkOwnDoors(b.checkListenAddresses())
 	b.checkGeneratedID()
+	b.checkSpool()
 	b.checkRoutes()
 	b.checkAutoLinks()
 	b.checkBindings()

@@ -3,6 +3,7 @@ package live
 import (
 	"cmp"
 	"errors"
+	"fmt"
 
 	"sluice/links"
 	"sluice/router/address/filter"
@@ -76,6 +77,10 @@ func (st *State) Unsubscribe(key string) error {
 	name := problems.AddressText(key)
 	if err := refuseToEnd(name, a.Lasting()); err != nil {
 		return err
+	}
+	if jobs, _ := st.Spool.Backlog(key); jobs > 0 {
+		return fmt.Errorf("the subscription %s has %s on this router's disk, which ending it would not delete; restore its address section "+
+			"until a worker has taken them", problems.Short(name), problems.Count(jobs, "stored job"))
 	}
 	waiting := a.Measure().Waiting
 	a.Unsubscribe()

@@ -93,7 +93,8 @@ func holdsPublishers(s lasting.Status) bool {
 	return s.Has(lasting.Exists) && s.Has(lasting.Durable|lasting.Declared) && !s.Has(lasting.Closed)
 }
 
-// Maintain keeps the file up to date until ctx is done. It writes nothing while the router is isolated, and knows less than the file.
+// Maintain keeps the file up to date until ctx is done. While the router is isolated, it may know less than the file, and
+// removes nothing.
 func (f *File) Maintain(ctx context.Context, topics *forward.Topics) {
 	if f == nil {
 		return
@@ -111,18 +112,26 @@ func (f *File) Maintain(ctx context.Context, topics *forward.Topics) {
 			signal()
 		}
 	})()
-	for failed := false; ; {
+	hasFailed := false
+	update := func() (isDone bool) {
+		isIsolated := topics.IsIsolated()
+		err := f.write(topics.Roster.All(), isIsolated)
+		if err != nil && !hasFailed {
+			f.log.Warn().Err(err).Str("file", f.path).
+				Msg("the list of durable subscriptions cannot be written; if the router starts offline, it may accept events that they miss")
+		}
+		hasFailed = err != nil
+		return !hasFailed && !isIsolated
+	}
+	defer update()
+	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-changed:
 		}
-		if topics.IsIsolated() {
+		if !update() {
 			signal()
-		} else if err := f.write(topics.Roster.All()); err != nil && !failed {
-			failed = true
-			f.log.Warn().Err(err).Str("file", f.path).
-				Msg("the list of durable subscriptions cannot be written; if the router starts offline, it may accept events that they miss")
 		}
 		select {
 		case <-ctx.Done():
@@ -132,14 +141,21 @@ func (f *File) Maintain(ctx context.Context, topics *forward.Topics) {
 	}
 }
 
-func (f *File) write(all map[string]lasting.View) error {
+func (f *File) write(all map[string]lasting.View, onlyAdds bool) error {
+	if onlyAdds && f.isStale { // a partial list would be believed
+		return nil
+	}
 	var names []string
+	if onlyAdds {
+		names = slices.Clone(f.written)
+	}
 	for name, view := range all {
 		if spec, _ := subscription.Parse(name); holdsPublishers(view.Known) && !spec.IsOverflow() {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
+	names = slices.Compact(names)
 	if slices.Equal(names, f.written) && !f.isStale {
 		return nil
 	}
@@ -152,7 +168,10 @@ func (f *File) write(all map[string]lasting.View) error {
 
 func (f *File) replace(names []string) error {
 	if len(names) == 0 {
-		return os.Remove(f.path)
+		if err := os.Remove(f.path); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return nil
 	}
 	data, err := json.Marshal(content{version, names})
 	if err != nil {

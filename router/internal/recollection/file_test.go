@@ -18,13 +18,16 @@ func TestOnlySubscriptionsThatHoldPublishersAreListed(t *testing.T) {
 		all[spec.Name()] = lasting.View{Known: status}
 	}
 	f := New(dir, "a/b", zerolog.Nop())
-	if err := f.write(all); err != nil {
+	if err := f.write(all, true); err != nil {
+		t.Fatal(err)
+	}
+	if err := f.write(nil, true); err != nil { // an isolated router forgets nothing
 		t.Fatal(err)
 	}
 	if got := New(dir, "a/b", zerolog.Nop()).Read(); !got.Known || len(got.Durable) != 1 || got.Durable[0].Share != "durable" {
 		t.Errorf("the next run knows %+v", got)
 	}
-	if err := f.write(nil); err != nil {
+	if err := f.write(nil, false); err != nil {
 		t.Fatal(err)
 	}
 	if left, _ := os.ReadDir(dir); len(left) != 0 {
@@ -41,7 +44,7 @@ func TestUnreadableFileMeansNoKnowledge(t *testing.T) {
 		if f.Read().Known {
 			t.Errorf("%q is believed", text)
 		}
-		if err := f.write(nil); err != nil || !f.Read().Known {
+		if err := f.write(nil, false); err != nil || !f.Read().Known {
 			t.Errorf("%q has not been replaced: %v", text, err)
 		}
 	}

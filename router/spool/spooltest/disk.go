@@ -2,6 +2,7 @@ package spooltest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -71,9 +72,7 @@ func New() *Disk {
 func (d *Disk) SetCapacity(bytes int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.capacity = bytes; bytes == 0 {
-		d.capacity = defaultCapacity
-	}
+	d.capacity = cmp.Or(bytes, defaultCapacity)
 }
 
 // Before has f called before each "create", "read", "write", "flush", "rename" and "remove", without the lock of the disk. If f returns

@@ -24,7 +24,7 @@ func TestRowsThatAreNoQueues(t *testing.T) {
 	}})
 	totals, _ := askForQueues(t.Context(), nil, nil, false)
 	totals.add(&queueReport{traffic: traffic, sections: []section{{name: "invalid", isQueue: true}, {name: "#", pattern: all, isQueue: true}}})
-	if got, want := fmt.Sprint(totals.page(true).Rows), "[[jobs 0 0 0 0 <nil> 0 <nil> true]]"; got != want {
+	if got, want := fmt.Sprint(totals.page(true).Rows), "[[jobs 0 0 0 0 <nil> 0 <nil> true 0 0]]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -24,6 +24,7 @@ func (r *Router) joinEdge(p *live.Options) (uplinks *uplink.Shared) {
 		p.Shared.Routes.Beyond, p.Shared.Routes.Announce = uplinks, uplinks.Route
 		p.Agent = edge.NewAgent(uplinks, log)
 		uplinks.Listed = func(complete bool) { r.startup.noteList(uplinks, complete) }
+		uplinks.ClaimsListed = r.startup.noteClaims
 		p.Agent.SetFailover(p.Router.HelloInterval, p.Router.HelloMaxAge)
 		p.Agent.Ending = func() bool { return !r.Ready() }
 		p.Agent.Throttle = p.Logs.Throttle(logging.RouterCore, "proxy refused")

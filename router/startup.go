@@ -38,6 +38,7 @@ type startup struct {
 
 	// At an edge router: an interior router has listed the subscriptions that it knows, and it expects to learn no more.
 	listed, complete atomic.Bool
+	knowsClaims      atomic.Bool // at an edge router: an interior router has listed all claims of precedence
 }
 
 // begin is called once the configuration is loaded. A router that can meet no other has nothing to learn.
@@ -80,6 +81,12 @@ func (s *startup) noteList(uplinks *uplink.Shared, complete bool) {
 	})
 }
 
+// noteClaims implements uplink.Shared.ClaimsListed.
+func (s *startup) noteClaims() {
+	s.knowsClaims.Store(true)
+	s.changed()
+}
+
 // run holds messages until the start-up is over, and then ends the isolation. That outlasts the start-up only while connectors are
 // trying to reach an interior router. A router that stops first leaves the isolation to its shutdown, so that no publisher hears accepted.
 func (s *startup) run(ctx context.Context) {
@@ -116,7 +123,7 @@ func (s *startup) hold(ctx context.Context) {
 	deadline := time.After(time.Until(s.state.Started.Add(joinPatience)))
 	for state := s.evaluate(); state != links.StartupOver; state = s.evaluate() {
 		s.Set(state)
-		claims.SetJoining(state != links.Offline && s.mayHavePredecessors())
+		claims.SetJoining(state != links.Offline && s.mayHavePredecessors() && !s.knowsClaims.Load())
 		topics.SetExpecting(state != links.Offline)
 		select {
 		case <-ctx.Done():

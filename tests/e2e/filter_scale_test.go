@@ -338,6 +338,7 @@ func TestTopic_EdgeSummariesOfManyTopics(t *testing.T) {
 	slow.UnderRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := newSelectorNet(t, "EA", config.Limits{})
+		wait(10) // a router that has just started keeps events for the subscriptions that it learns of
 		s, client := n.session(n.last), n.session(n.first)
 		one := logNumbers(s, "$share/one/t/#", withSelector("k = 1"))
 		var out *rawclient.Sender

@@ -49,6 +49,9 @@ type held struct {
 // A Watcher is notified when the claims of an address change. It is called under the lock of the register, and must not block.
 type Watcher func(address string)
 
+// IsJoining returns the value that SetJoining has set.
+func (r *Register) IsJoining() bool { return r.joining.Load() }
+
 // SetJoining says whether the router has just started, and may not know all claims yet. It must be called without any lock.
 func (r *Register) SetJoining(joining bool) {
 	if r.joining.Swap(joining) && !joining && r.Released != nil {

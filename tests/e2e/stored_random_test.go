@@ -115,7 +115,7 @@ func (x *storedRun) step() {
 		x.line.Cut()
 		x.line = nil
 	case n < 10:
-		x.line = x.Router.Join(x.office)
+		x.line = x.Join(x.office)
 	default:
 		x.failing.Store(x.rng.IntN(3) == 0)
 	}
@@ -177,7 +177,7 @@ func TestStored_Random(t *testing.T) {
 			}
 			x.failing.Store(false)
 			if x.line == nil {
-				x.Router.Join(x.office)
+				x.Join(x.office)
 			}
 			wait(90)
 			x.noteAccepted()

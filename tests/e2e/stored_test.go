@@ -48,7 +48,7 @@ func newEdgeDepot(t *testing.T, addresses ...config.Address) (d *depot, office *
 	}
 	m, o := bubble.NewMesh(t, bubble.Options{Addresses: plain}, "office"), storedOptions(addresses...)
 	d = &depot{&filterNet{Mesh: m, t: t}, m.AddEdge(o, "depot"), o.Disk}
-	line = d.Router.Join(m.Router("office"))
+	line = d.Join(m.Router("office"))
 	wait(11)
 	return d, m.Router("office"), line
 }
@@ -144,7 +144,7 @@ func TestStored_JobsSurviveAPowerCut(t *testing.T) {
 				d.wantAccepted(out, j.count)
 			}
 			d.powerCut()
-			d.Router.Join(office)
+			d.Join(office)
 			worker := logNumbers(d.session(office), "q", busyWorker)
 			wait(15)
 			worker.want(t, "the worker", numbers(0, j.count)...)
@@ -365,7 +365,7 @@ func TestStored_SubscriptionFreesItsPublishers(t *testing.T) {
 		alarm.want(t, "the local alarm", numbers(0, 40)...)
 		d.powerCut()
 		d.store(jobs{to: "t/b", first: 40, count: 20})
-		d.Router.Join(office)
+		d.Join(office)
 		audit := logNumbers(d.session(office), "$share/audit/t/#", busyWorker)
 		wait(10)
 		audit.want(t, "the worker", numbers(0, 60)...)

@@ -51,7 +51,7 @@ func (s *startup) begin(state *live.State, srv *server.Server, file *recollectio
 	topics := state.Shared.Table.Topics
 	state.Shared.Startup = &s.Startup
 	state.Shared.Table.Precedence.SetJoining(s.mayHavePredecessors())
-	topics.BeginIsolation(file.Read())
+	topics.BeginIsolation(file.Read(), s.meshed && state.Network != nil)
 	srv.Tasks.Go(s.run)
 	srv.Tasks.Go(func(ctx context.Context) { file.Maintain(ctx, topics) })
 }

@@ -5,6 +5,7 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/address/subscription"
 	"sluice/router/base/lock"
 )
 
@@ -55,12 +56,29 @@ func (x *isolation) add(e keptEvent) {
 
 // noteLearnt is called when the router is about to publish to a named subscription.
 func (a lockedAddress) noteLearnt() {
-	if a.topic.IsIsolated() && a.named().life.IsForeign(a.lifeFacts()) {
+	switch x := a.topic.isolated(); {
+	case x == nil:
+	case a.named().life.IsForeign(a.lifeFacts()):
 		a.beginCatchUp(true)
+	case x.mayBeOlder(&a.subscriber().spec):
+		a.beginCatchUp(false)
 	}
 }
 
-// CatchUp is called when an edge router has said that it has known the named subscription with this hidden address from before its
+// mayBeOlder reports whether a subscription that has begun at this router is taken to have existed before the start, so that its worker
+// has merely come back. That holds for all of them while interior routers are expected: a neighbour stops reporting a subscription as
+// soon as it hears of the worker, which may be before this router has heard the report. It takes the lock.
+func (x *isolation) mayBeOlder(s *subscription.Spec) bool {
+	name := s.Name()
+	if slices.ContainsFunc(x.before.Durable, func(known subscription.Spec) bool { return known.Name() == name }) {
+		return true
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.inMesh && x.expects
+}
+
+// CatchUp is called when another router has said that it has known the named subscription with this hidden address from before its
 // present connection. The caller must hold no address lock.
 func (t *Topics) CatchUp(name string) {
 	if t.IsIsolated() {

@@ -51,6 +51,7 @@ type Recollection struct {
 // An isolation has what an isolated router has published. Its lock may be taken under that of an address.
 type isolation struct {
 	before Recollection // constant
+	inMesh bool         // constant; see BeginIsolation
 	turn   publishingTurn
 
 	mu      lock.Mutex[isolation] // guards the fields below
@@ -81,9 +82,10 @@ type isolatedTopic struct {
 	delegated uint64 // messages whose jobs an edge router has made, for the subscriptions that it knows
 }
 
-// BeginIsolation is called when a router that expects other routers starts.
-func (t *Topics) BeginIsolation(before Recollection) {
-	t.isolation.Store(&isolation{before: before, expects: true, topics: make(map[string]*isolatedTopic)})
+// BeginIsolation is called when a router that expects other routers starts. The argument inMesh says that it is an interior router,
+// and that other interior routers are among those.
+func (t *Topics) BeginIsolation(before Recollection, inMesh bool) {
+	t.isolation.Store(&isolation{before: before, inMesh: inMesh, expects: true, topics: make(map[string]*isolatedTopic)})
 }
 
 // EndIsolation is called when the router has learnt the named subscriptions, or expects no other router any more. It takes effect when

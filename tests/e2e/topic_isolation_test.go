@@ -257,6 +257,39 @@ func TestIsolation_MessagesThatGoUpAreNotLost(t *testing.T) {
 	})(t)
 }
 
+// The publisher is back at the restarted router before the worker, whose subscription only the office still knows. While an interior
+// router expects its neighbours, the worker need not wait for them.
+func TestIsolation_WorkerComesBackAfterThePublisher(t *testing.T) {
+	for name, seconds := range map[string]int{"at once": 0, "later": 15} {
+		t.Run(name, func(t *testing.T) {
+			subscribe := func(s isolatedShop) { logNumbers(s.session(s.Router("shop")), "$share/s/t/a", plainReceiver) }
+			onIsolatedShops(t, false, subscribe, func(s isolatedShop) {
+				s.shop.Stop()
+				s.shop = s.shop.Restart()
+				out := s.sendNumbers(earlyMessage{to: "t/a"}, 3)
+				wait(seconds)
+				worker := logNumbers(s.session(s.shop), "$share/s/t/a", plainReceiver)
+				wait(1)
+				if seconds > 0 || s.shop.Inside().Network == nil {
+					s.reconnect()
+				}
+				worker.want(s.t, "the worker", 1, 2, 3)
+				s.wantOutcomes(out, 3, 0)
+				s.wantLoss(0, "")
+			})
+		})
+	}
+}
+
+// A subscription that is in the directory gets its events as soon as its worker is back.
+func TestIsolation_RememberedWorkerComesBack(t *testing.T) {
+	subscribe := func(s isolatedShop) { durableTill(s.Router("shop"), "t/a") }
+	onIsolatedShops(t, true, subscribe, func(s isolatedShop) {
+		s.sendNumbers(earlyMessage{to: "t/a"}, 2)
+		wantTopics(durableTill(s.shop, "t/a"), "t/a", "t/a")
+	})
+}
+
 // A subscription that begins at the shop, or after the line is back, has no claim to earlier messages.
 func TestIsolation_LaterSubscriptionGetsNothing(t *testing.T) {
 	onIsolatedShops(t, false, func(isolatedShop) {}, func(s isolatedShop) {

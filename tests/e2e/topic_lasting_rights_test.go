@@ -60,6 +60,7 @@ func TestLastingRights_NamesakeOfAnotherUserStays(t *testing.T) {
 	for name, ownerInShop := range map[string]bool{"of the office": false, "of the shop": true} {
 		t.Run(name, bubbles(func(t *testing.T) {
 			owner, other, _ := newOfficeAndShop(t)
+			wait(10) // until then, the office expects neighbours, and gives earlier events to a new subscription
 			if ownerInShop {
 				owner, other = other, owner
 			}

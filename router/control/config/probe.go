@@ -3,8 +3,10 @@ package config
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/netip"
+	"os"
 
 	"sluice/router/base/platform"
 	"sluice/router/control/hosts"
@@ -63,5 +65,20 @@ func (b *builder) probeSyslog(e *entity) {
 	}
 	if err := logging.ProbeSyslog(); err != nil {
 		b.cannotStart(e.posOf("outputFile"), err)
+	}
+}
+
+// probeSpoolDirectory reports a spoolDirectory that is something else. The router creates one that does not exist.
+func (b *builder) probeSpoolDirectory() {
+	dir := b.config.Router.SpoolDirectory
+	if !b.probe || dir == "" {
+		return
+	}
+	switch info, err := os.Stat(dir); {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		b.cannotStart(b.router.posOf("spoolDirectory"), fmt.Errorf("spoolDirectory: %w", err))
+	case !info.IsDir():
+		b.cannotStart(b.router.posOf("spoolDirectory"), fmt.Errorf("spoolDirectory %s is a file; name a directory", quoted(dir)))
 	}
 }

@@ -5,6 +5,7 @@ import "slices"
 // checkSpool warns if the router would probably refuse to start, because it has no place for its stored jobs. The command line may
 // still give it an id, and systemd a directory.
 func (b *builder) checkSpool() {
+	b.probeSpoolDirectory()
 	c := b.config
 	i := slices.IndexFunc(c.Addresses, func(a Address) bool { return a.IsStored() })
 	switch {

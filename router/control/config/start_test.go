@@ -56,6 +56,18 @@ func TestProbe(t *testing.T) {
 	}
 }
 
+func TestProbeOfTheSpoolDirectory(t *testing.T) {
+	for dir, warns := range map[string]bool{"start_test.go": true, "testdata": false, "absent/too": false} {
+		c, problems := LoadText("x.conf", "router {\nid: R\nspoolDirectory: "+dir+"\n}\n", Options{Probe: true})
+		if c == nil {
+			t.Fatal(problems)
+		}
+		if got := c.Warnings.Error(); strings.Contains(got, "x.conf:3:17: warning: the router cannot start") != warns {
+			t.Errorf("%s: %s", dir, got)
+		}
+	}
+}
+
 // What stays on the machine needs no encryption.
 func TestSecretsOfConnectors(t *testing.T) {
 	for host, refused := range map[string]bool{"127.0.0.1": false, "localhost": false, "::1": false, "broker.example": true, "10.0.0.1": true} {

@@ -10,8 +10,8 @@ import (
 )
 
 // This file gives a named subscription the events that an isolated router had published before it learnt of the subscription
-// (topic_isolation.go). The jobs are made by a posted function, or by the next publisher if that comes first. Whoever does it has the turn
-// until they are queued, so that no newer event overtakes them. Unless a comment says otherwise, the methods of isolation need its lock.
+// (topic_isolation.go). The jobs are made by a posted function, or by the next publisher if that comes first. That goroutine holds the
+// publishingTurn until the jobs are queued, so that no newer event overtakes them. By default, the methods of isolation need isolation.mu.
 
 // A publishingTurn orders the events of an isolated router. Its lock is taken before that of any address.
 type publishingTurn struct{ mu lock.Mutex[publishingTurn] }
@@ -92,8 +92,8 @@ func (t *Topics) CatchUp(name string) {
 	}
 }
 
-// beginCatchUp has a named subscription given the events that it has missed, once, and counts those that were not kept. The argument
-// says that the edge routers may not have known the subscription either.
+// beginCatchUp schedules the jobs for the events that a named subscription has missed, once, and counts the events that were not kept.
+// The argument says that the edge routers may not have known the subscription either.
 func (a lockedAddress) beginCatchUp(isNewToEdges bool) {
 	x, s := a.topic.isolated(), a.subscriber()
 	if x == nil || s.named.hasCaughtUp {

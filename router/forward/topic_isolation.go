@@ -82,8 +82,8 @@ type isolatedTopic struct {
 	delegated uint64 // messages whose jobs an edge router has made, for the subscriptions that it knows
 }
 
-// BeginIsolation is called when a router that expects other routers starts. The argument inMesh says that it is an interior router,
-// and that other interior routers are among those.
+// BeginIsolation is called when a router that expects other routers starts. The argument inMesh says that this router is an interior
+// router, and expects other interior routers.
 func (t *Topics) BeginIsolation(before Recollection, inMesh bool) {
 	t.isolation.Store(&isolation{before: before, inMesh: inMesh, expects: true, topics: make(map[string]*isolatedTopic)})
 }

@@ -99,7 +99,7 @@ func decodePage(b *[pageBytes]byte) (*page, error) {
 // maxFileBytes is more than a full file and the largest job together. Offsets therefore fit into 32 bits.
 const maxFileBytes = 1 << 31
 
-// A past is what a job has besides its bytes. In a record, the times are by the queue's clock.
+// A past is the metadata that is stored with a job. In a record, the times are by the queue's clock.
 type past struct {
 	topic              string
 	format             uint32

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// Counts say what has become of stored jobs since the router's start. Stored includes the jobs that it has found on the disk, and is the
-// sum of the others and of the jobs that are still there.
+// Counts say what has become of stored jobs since the router's start. Stored includes the jobs found on the disk at the start, and
+// is the sum of the other fields and of the jobs that are still on the disk.
 type Counts struct{ Stored, Done, DeadLetters, GivenUp, Damaged uint64 }
 
 // A tally is Counts that may be changed and read from anywhere.
@@ -56,7 +56,7 @@ func (s *Spool) NoteDeadLetter(key string) {
 	s.tallyLocked(key).add(Counts{DeadLetters: 1})
 }
 
-// Backlog returns how many jobs of an address are on the disk, and how many of these are only there. The receiver s may be nil.
+// Backlog returns how many jobs of an address are on the disk, and how many have not been sent to it. The receiver s may be nil.
 func (s *Spool) Backlog(key string) (jobs, unsent int) {
 	if s == nil {
 		return 0, 0
@@ -77,7 +77,7 @@ type QueueStatus struct {
 	Key, Name string
 	Counts
 	Jobs   int   // on the disk
-	Unsent int   // those of them that are only there
+	Unsent int   // on the disk, and not sent to the address
 	Bytes  int64 // of its files
 	Oldest int64 // about when the oldest job arrived, by clock.Now; 0 if there is none
 

@@ -68,7 +68,7 @@ func (b *builder) probeSyslog(e *entity) {
 	}
 }
 
-// probeSpoolDirectory reports a spoolDirectory that is something else. The router creates one that does not exist.
+// probeSpoolDirectory reports a spoolDirectory that exists but is not a usable directory. The router creates a missing directory.
 func (b *builder) probeSpoolDirectory() {
 	dir := b.config.Router.SpoolDirectory
 	if !b.probe || dir == "" {

@@ -114,7 +114,7 @@ func (a lockedAddress) beginCatchUp(isNewToEdges bool) {
 	a.countUnevaluated(int(lost), lossIsolated)
 }
 
-// missedBy returns the number of accepted events that may match s, and were not kept.
+// missedBy returns the number of events that may match s, and were not kept.
 func (x *isolation) missedBy(s *subscriber, isNewToEdges bool) uint64 {
 	n := x.unlisted
 	for _, topic := range x.topics {
@@ -187,8 +187,12 @@ func (x *isolation) serve(made *catchUp) {
 			if e.topic != latest {
 				latest, matches = e.topic, e.topic.feeds(&s.spec)
 			}
-			if matches && e.IsNeeded() {
+			switch {
+			case !matches, !e.IsNeeded():
+			case e.HasCopy():
 				made.offer(e, s)
+			case !slices.Contains(e.got, s): // beginCatchUp has counted the event
+				e.Answer(notKeptOutcome)
 			}
 		}
 	}
@@ -202,7 +206,7 @@ type missedJobs struct {
 	to   *subscriber
 	from *transport.Conn
 	jobs []*links.Delivery
-	lost int // accepted events of which no job could be made
+	lost int // events of which no job could be made
 }
 
 // offer makes the job of an event for a subscription that its topic feeds, unless the subscription has got the event already.
@@ -213,17 +217,16 @@ func (c *catchUp) offer(e *keptEvent, s *subscriber) {
 	if n := len(*c); n == 0 || (*c)[n-1].to != s || (*c)[n-1].from != e.conn {
 		*c = append(*c, missedJobs{to: s, from: e.conn})
 	}
-	switch m := &(*c)[len(*c)-1]; {
-	case e.HasCopy() && !e.conn.Holder().Pool().Short():
-		d := s.own(e.Job())
-		d.Redirect(knownName(s.a.Key), e.topic.name)
-		d.Origin = 0
-		m.jobs = append(m.jobs, d)
-	case e.Withholds():
-		e.Answer(notKeptOutcome)
-	default:
+	m := &(*c)[len(*c)-1]
+	if !e.HasCopy() || e.conn.Holder().Pool().Short() {
+		e.Answer(notKeptOutcome) // if its outcome is withheld
 		m.lost++
+		return
 	}
+	d := s.own(e.Job())
+	d.Redirect(knownName(s.a.Key), e.topic.name)
+	d.Origin = 0
+	m.jobs = append(m.jobs, d)
 }
 
 func (c *catchUp) enqueue(by *transport.Conn) {

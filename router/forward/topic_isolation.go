@@ -22,7 +22,7 @@ import (
 //
 // The publisher's outcome is withheld meanwhile if a durable subscription is likely to exist (Recollection). All other messages are
 // accepted, and kept as those of a loose subscription are. A message that is streamed, or for which there is no room, cannot be kept. If
-// a subscription turns out to have missed it, it is rejected if its outcome is withheld, and otherwise counted. That loss is never
+// a subscription turns out to have missed it, it is counted, and is rejected if its outcome is withheld. That loss is never
 // certain: routers do not exchange the age of a subscription. topic_catch_up.go makes the jobs.
 
 const (
@@ -78,7 +78,7 @@ type isolatedTopic struct {
 	lasts      bool // its subscriptions outlive their workers
 	remembered bool // a subscription of the Recollection matches it
 
-	missed    uint64 // accepted messages without a copy
+	missed    uint64 // messages without a copy
 	delegated uint64 // messages whose jobs an edge router has made, for the subscriptions that it knows
 }
 
@@ -121,9 +121,6 @@ func (t *Topics) SetExpecting(expects bool) {
 	for i := range x.kept {
 		if e := &x.kept[i]; e.Withholds() && !e.topic.remembered {
 			e.Answer(settle.Unmatched)
-			if !e.HasCopy() {
-				e.topic.missed++
-			}
 		}
 	}
 }
@@ -210,9 +207,11 @@ func (x *isolation) keep(t *Topics, name string, d *links.Delivery, to []*subscr
 			made.offer(&e, s)
 		}
 	}
-	switch {
-	case e.IsNeeded():
+	if e.IsNeeded() {
 		x.add(e)
+	}
+	switch {
+	case e.HasCopy():
 	case listed:
 		topic.missed++
 	default:

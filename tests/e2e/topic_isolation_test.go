@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -190,7 +191,10 @@ func TestIsolation_StopAcceptsNothing(t *testing.T) {
 // What the router cannot keep is rejected if its outcome was withheld, and is otherwise counted.
 func TestIsolation_MessagesBeyondTheReserve(t *testing.T) {
 	var worker *numberLog
-	subscribe := func(s isolatedShop) { worker = logNumbers(s.session(s.office), "$share/s/t/a", plainReceiver) }
+	subscribe := func(s isolatedShop) {
+		worker = logNumbers(s.session(s.office), "$share/s/t/a", plainReceiver)
+		logNumbers(s.session(s.office), "$share/second/t/a", plainReceiver)
+	}
 	onIsolatedShops(t, false, subscribe, func(s isolatedShop) {
 		s.shop.Inside().Shared.Table.Memory().SetLimit(32 << 20) // the reserve then has room for 1 MiB
 		plain := s.sendNumbers(earlyMessage{to: "t/a", size: 60_000}, 20)
@@ -201,9 +205,15 @@ func TestIsolation_MessagesBeyondTheReserve(t *testing.T) {
 		if n := worker.count(); n != 34 {
 			s.t.Errorf("the worker has got %d messages, want 17 of each publisher", n)
 		}
-		s.wantLoss(3, "may have lost up to 3 messages at router shop; the last one was published before the router")
-		if advice := wantProblem(s.t, s.shop, measure.SubscriptionLoss).Advice; !strings.Contains(advice, "declare the subscription at this router") {
-			s.t.Errorf("the advice is %q", advice)
+		problems := slices.DeleteFunc(s.shop.Inside().Problems(), func(p measure.Problem) bool { return p.Kind != measure.SubscriptionLoss })
+		for _, p := range problems {
+			if !strings.Contains(p.Text, "may have lost up to 6 messages at router shop; the last one was published before the router") ||
+				!strings.Contains(p.Advice, "declare the subscription at this router") {
+				s.t.Errorf("the problem is %q, with the advice %q", p.Text, p.Advice)
+			}
+		}
+		if lost := s.shop.Inside().Shared.Table.Topics.TotalLost(); len(problems) != 2 || lost != 12 {
+			s.t.Errorf("%d problems report %d lost messages, want 6 for each subscription", len(problems), lost)
 		}
 	})
 }

@@ -373,24 +373,33 @@ func TestStored_SubscriptionFreesItsPublishers(t *testing.T) {
 	})(t)
 }
 
+// A commit needs neither a worker nor an uplink.
 func TestStored_CommitNeedsNoWorker(t *testing.T) {
-	bubbles(func(t *testing.T) {
-		d := newDepot(t, storedOptions(storedQueue))
-		client := (&txnNetwork{near: d.Router, far: d.Router}).client().declare()
-		out := client.sender("q")
-		for i := range 3 {
-			client.post(out, "", i, 10)
-		}
-		id := client.ask(dischargeBody(client.txn, false))
-		wait(1)
-		if err := client.rejection(id); err != nil {
-			t.Fatal(err)
-		}
-		d.powerCut()
-		worker := logNumbers(d.client(), "q", busyWorker)
-		wait(1)
-		worker.want(t, "the worker", 0, 1, 2)
-	})(t)
+	for _, line := range []string{"up", "cut", "silent"} {
+		t.Run(line, bubbles(func(t *testing.T) {
+			d, _, cable := newEdgeDepot(t, storedQueue)
+			switch line {
+			case "cut":
+				cable.Cut()
+			case "silent":
+				d.Freeze("office")
+			}
+			client := (&txnNetwork{near: d.Router, far: d.Router, patience: 5 * time.Second}).client().declare()
+			out := client.sender("q")
+			for i := range 3 {
+				client.post(out, "", i, 10)
+			}
+			id := client.ask(dischargeBody(client.txn, false))
+			wait(1)
+			if err := client.rejection(id); err != nil {
+				t.Fatal(err)
+			}
+			d.powerCut()
+			worker := logNumbers(d.client(), "q", busyWorker)
+			wait(1)
+			worker.want(t, "the worker", 0, 1, 2)
+		}))
+	}
 }
 
 // A planned stop is quick, hands nothing over, and repeats nothing that is done.
@@ -621,5 +630,21 @@ func TestStored_NewTTLSparesTheBacklog(t *testing.T) {
 			wait(3)
 		}
 		worker.want(t, "the worker", numbers(0, 1500)...)
+	})(t)
+}
+
+// Qpid Dispatch has no named subscriptions, so the backlog of one cannot pass it.
+func TestStored_SubscriptionBehindDispatchIsReported(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		o := storedOptions(auditSections...)
+		u := uplinkedWith(t, o)
+		d := &depot{&filterNet{Mesh: u.Mesh(), t: t}, u.Router, o.Disk}
+		d.store(jobs{to: "t/a", count: 20, anonymous: true})
+		d.Inside().Problems()
+		wait(11)
+		wantProblem(t, d.Router, measure.NoTopicSupport, "QDR.A", "cannot get the 20 jobs")
+		if got := d.status().Queues[0].Jobs; got != 20 {
+			t.Errorf("%d jobs are on the disk, want 20", got)
+		}
 	})(t)
 }

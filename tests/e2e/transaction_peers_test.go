@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"sluice/amqp"
 	. "sluice/amqp/amqptest"
@@ -367,8 +368,12 @@ func (c *txnClient) step() bool {
 // until lets the network act, no longer than it takes for a condition to hold.
 func (c *txnClient) until(what string, done func() bool) {
 	c.T.Helper()
-	for !done() {
-		if !c.step() && !c.net.step() {
+	for deadline := time.Now().Add(c.net.patience); !done(); {
+		switch {
+		case c.step(), c.net.step():
+		case time.Now().Before(deadline):
+			shortly()
+		default:
 			c.T.Fatalf("the client waits for %s\n%s", what, c.Trace())
 		}
 	}
@@ -502,6 +507,7 @@ type txnNetwork struct {
 	brokers    []*txnBroker
 	clients    []*txnClient
 	containers int
+	patience   time.Duration // of its clients when nothing happens
 }
 
 var txnPaths = []string{"one router", "two interior routers", "an edge and two interior routers", "a broker at an edge"}

@@ -123,7 +123,7 @@ func (t *Table) route(c *Client, a Attach) bool {
 	}):
 	case denied != nil:
 		a.Answer(nil, nil, denied)
-	case found, text == coordinator && t.Beyond != nil: // without an uplink, a route elsewhere cannot be ruled out
+	case found, t.Beyond != nil && t.PresumesRoute(text):
 		a.Answer(nil, nil, NoRoute(a.Attach))
 	default:
 		return t.beginWaypoint(c, a, d, text)

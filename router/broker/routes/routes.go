@@ -56,6 +56,10 @@ type Beyond interface {
 	Conn() *transport.Conn
 }
 
+// PresumesRoute reports whether an edge router takes an address for a link route while its interior router cannot be asked. It would
+// otherwise stand in for a broker's coordinator. One that works offline goes by its own routes alone.
+func (t *Table) PresumesRoute(text string) bool { return text == coordinator && !t.WorksOffline.Load() }
+
 // A destination is where a route leads: a connection of this router, or another router.
 type destination struct {
 	conn   *transport.Conn
@@ -118,6 +122,8 @@ type Table struct {
 	Log zerolog.Logger
 	// Beyond is the network of an edge router, where there may be more routes; nil for others.
 	Beyond Beyond
+	// WorksOffline says that the router stores jobs, so that its clients must not depend on an uplink.
+	WorksOffline atomic.Bool
 
 	any     atomic.Bool // there are routes
 	aliases atomic.Uint64

@@ -90,7 +90,7 @@ func (s *Shared) Ask(client *transport.Conn, text string, sends bool, answer fun
 	if a.open == nil {
 		a.open = make(map[string]*question)
 	}
-	a.open[id] = &question{client: client, asked: time.Now(), answer: answer, routed: text == "$coordinator"} // see Expire
+	a.open[id] = &question{client: client, asked: time.Now(), answer: answer, routed: s.Routes.PresumesRoute(text)}
 	return true
 }
 
@@ -140,8 +140,8 @@ func (s *Shared) Conn() *transport.Conn {
 	return s.asking.up.Conn
 }
 
-// Expire answers the questions that have waited for too long: their addresses are like any
-// other, but the router must not stand in for a broker's coordinator. It is called about once a second.
+// Expire answers the questions that have waited for too long, as routes.Table.PresumesRoute says.
+// It is called about once a second.
 func (s *Shared) Expire(now time.Time) {
 	s.asking.endAll(func(q *question) bool { return now.Sub(q.asked) >= askPatience })
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/router/address/subscription"
 	"sluice/router/control/measure"
 	"sluice/router/control/schema"
 	"sluice/router/spool"
@@ -106,4 +107,14 @@ func abandonedSpools(s *Snapshot) (list []finding) {
 		}})
 	}
 	return list
+}
+
+// storedEvents returns the number of jobs on the disk that are for subscriptions.
+func (s *Snapshot) storedEvents() (n int) {
+	for i := range s.Spool.Queues {
+		if _, isSubscription := subscription.ParseKey(s.Spool.Queues[i].Key); isSubscription {
+			n += s.Spool.Queues[i].Jobs
+		}
+	}
+	return n
 }

@@ -1,6 +1,7 @@
 package guarantees
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -86,10 +87,15 @@ func (m *mixed) checkProblems() {
 	m.sleep(time.Minute) // longer than the grace period of any problem
 	for _, r := range m.live {
 		for _, p := range r.Inside().Problems() {
-			hopelessJobs := (p.Name == retried || p.Name == queued) && (p.Kind == "given-up-jobs" || p.Kind == "dead-letters" || p.Kind == "failing-messages")
+			hopelessJobs := m.hasHopelessJobs(p.Name) && (p.Kind == "given-up-jobs" || p.Kind == "dead-letters" || p.Kind == "failing-messages")
 			if !caused[string(p.Kind)] && !hopelessJobs {
 				m.violation("problem in a healthy run", "%s at %s: %s", p.Kind, r.ID, p.Text)
 			}
 		}
 	}
+}
+
+// hasHopelessJobs reports whether the workers of a queue with this name fail some jobs on purpose.
+func (m *mixed) hasHopelessJobs(name string) bool {
+	return slices.ContainsFunc(m.crews, func(c *crew) bool { return c.hasDeadLetters && c.sectionName(cmp.Or(c.source, c.address)) == name })
 }

@@ -73,6 +73,7 @@ func (p *plan) features() []feature {
 		{"single-active", &p.singleActive, 50},
 		{"dead-letters", &p.deadLetters, 50},
 		{"accept-queued", &p.acceptQueued, 50},
+		{"stored", &p.stored, 40},
 		{"message-groups", &p.messageGroups, 50},
 		{"late-workers", &p.lateWorkers, 33},
 		{"backlogs", &p.backlogs, 50},

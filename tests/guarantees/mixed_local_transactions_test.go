@@ -1,6 +1,7 @@
 package guarantees
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -59,6 +60,38 @@ func transactional(id string, outcome messaging.DeliveryState) messaging.Deliver
 	w.Binary([]byte(id))
 	w.Raw(messaging.AppendDeliveryState(nil, outcome))
 	return messaging.DeliveryState{Kind: messaging.StateTransactional, Raw: w.End()}
+}
+
+// sendInTransaction has a new client on the session send n messages of the ledger r, and then end the transaction. The outcome of a
+// commit becomes that of the messages.
+func (r *run) sendInTransaction(s *session, target string, t *template, n int, rollback bool) (list []*message) {
+	x := &transactor{name: s.conn.name, began: time.Now(), session: s}
+	coordinator := x.attach(coordinatorAttach())
+	from := &sender{link: x.attach(amqptest.Sending(x.name+".transacted", 1, target))}
+	for range n {
+		m := &message{number: len(r.messages) + 1, template: t, sender: from, sentAt: time.Now(), complete: true}
+		r.messages, list = append(r.messages, m), append(list, m)
+	}
+	x.declare(coordinator, func(id string) {
+		for _, m := range list {
+			x.queue = append(x.queue, outgoing{
+				link: from.link, state: transactional(id, messaging.DeliveryState{}), payload: m.appendRange(nil, 0, m.length()),
+				onOutcome: func(messaging.DeliveryState) {},
+			})
+		}
+		x.queue = append(x.queue, outgoing{
+			link: coordinator, payload: described(amqpValue, encoding.DescDischarge, id, rollback), onOutcome: func(answer messaging.DeliveryState) {
+				for _, m := range list {
+					if !rollback {
+						m.hasOutcome, m.outcome, m.outcomeRaw, m.outcomeAt = true, answer.Kind, bytes.Clone(answer.Raw), time.Now()
+					}
+				}
+				s.conn.close()
+			},
+		})
+	})
+	x.poll(s.conn.run)
+	return list
 }
 
 // transferInTransactions sometimes starts such a pair of clients.

@@ -226,6 +226,12 @@ func (m *mixed) crashRouter(r *bubble.Router) {
 			c.abort()
 		}
 	}
+	if m.stored && m.disks.rng.IntN(3) > 0 {
+		m.logf("the power of %s is cut", r.ID)
+		m.coverage["power cuts"]++
+		m.unlocked(func() { r.PowerCut(m.disks.rng) })
+		return
+	}
 	m.unlocked(r.Crash)
 }
 

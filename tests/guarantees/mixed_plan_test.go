@@ -174,6 +174,7 @@ type plan struct {
 	implicitTopic, stalledSibling, internalErrors, tapped, enrolled                  bool
 	policy, tenants, memoryLimit, heartbeats                                         bool
 	aborts, secondSettlement, lateReplies, ignoredOutcomes, busyWorkers, lateWorkers bool
+	stored                                                                           bool // every router has a disk; see mixed_stored_test.go
 	frameworks, reattaches                                                           bool // see mixed_applications_test.go
 	workQueue, singleActive, deadLetters, acceptQueued, messageGroups                bool // see crew
 }
@@ -222,6 +223,9 @@ func (p *plan) options(id string) bubble.Options {
 	})
 	rule("x", func(*config.Address) {})
 	rule("stored", func(a *config.Address) { a.Waypoint, a.EgressPhase = true, 1 })
+	for _, q := range p.storedQueues() {
+		o.Addresses = append(o.Addresses, q.sections()...)
+	}
 	if p.tight {
 		l := &o.Limits
 		l.SessionBytes, l.LinkBytes, l.OutgoingHigh, l.OutgoingLow = 512<<10, 256<<10, 64<<10, 32<<10

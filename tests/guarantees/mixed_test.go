@@ -41,6 +41,7 @@ type mixed struct {
 	defects     defects
 	taps        taps
 	sites       sites
+	disks       disks
 
 	producers     []*producer
 	consumers     []*consumer
@@ -68,6 +69,7 @@ func runMixed(t *testing.T, p plan) coverage {
 	})
 	m.siblings.rng, m.defects.rng = p.randomIf(p.stalledSibling, "siblings"), p.randomIf(p.internalErrors, "defects")
 	m.taps.rng, m.sites.rng = p.randomIf(p.tapped, "taps"), p.randomIf(p.enrolled && p.topology != "A", "sites")
+	m.disks.rng = p.randomIf(p.stored, "disks")
 	m.startTuning()
 	m.startRequests()
 	m.startCrews()
@@ -99,6 +101,7 @@ func runMixed(t *testing.T, p plan) coverage {
 	m.checkSites()
 	m.checkProbes()
 	m.checkCrews()
+	m.checkDisks()
 	m.checkAborts()
 	m.checkRefusals()
 	m.checkClients()
@@ -195,6 +198,7 @@ func (m *mixed) stir() {
 		m.breakBetweenRouters()
 		m.tapsComeAndGo()
 		m.administerSites()
+		m.troubleDisks()
 		m.sleep(pick(m.rng, []time.Duration{0, 0, 1, 30, 200, 600}) * time.Millisecond)
 		m.squeezeNeighbours()
 		m.checkMemory()

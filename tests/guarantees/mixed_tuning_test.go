@@ -53,6 +53,7 @@ func (m *mixed) startTuning() {
 // tunedOptions gives a router the settings of the time at which it starts or restarts.
 func (m *mixed) tunedOptions(id string) bubble.Options {
 	o := m.options(id)
+	o.Disk = m.disks.add(id)
 	o.LogLevels = logging.AtLeast(logging.Warning)
 	o.Configure = func(c *config.Config) {
 		m.settings.apply(c.Addresses)

@@ -53,7 +53,7 @@ func TestSingleActive_ReturningWorkerKeepsOrder(t *testing.T) {
 					s.send(200)
 					for lag := range 12 {
 						w := r.worker(r.far, serial, 20, time.Millisecond)
-						r.watchOrder(w, func() bool { return false })
+						r.watchOrder(w, func() bool { return false }, nil)
 						r.awaitReceived(timeout, 1, w)
 						w.close()
 						r.sleep(time.Duration(lag) * time.Millisecond / 2)

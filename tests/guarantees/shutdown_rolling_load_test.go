@@ -6,6 +6,7 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
+	"sluice/router/spool/spooltest"
 	"sluice/tests/harness/bubble"
 	"sluice/tests/raw"
 )
@@ -27,6 +28,17 @@ func withLoadedQueues(o *bubble.Options) {
 	whole.Prefix = files
 	whole.WholeBytes = 32 << 20
 	o.Addresses = append(o.Addresses, queue, whole)
+}
+
+// withStoredQueues is withLoadedQueues on a disk.
+func withStoredQueues(o *bubble.Options) {
+	withLoadedQueues(o)
+	o.Disk = spooltest.New()
+	for i := range o.Addresses {
+		if a := &o.Addresses[i]; a.DeadLetterAddress != "" || a.Prefix == dead || a.Pattern == "*/"+dead {
+			a.AcceptWhen = "stored"
+		}
+	}
 }
 
 type rollingLoad struct {

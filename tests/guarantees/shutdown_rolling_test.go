@@ -71,6 +71,7 @@ type rollout struct {
 	edges     []string
 	standby   map[string]bool // the edge routers with two uplinks
 	residents map[string]*resident
+	stored bool // the queues and their dead letters
 
 	groupRNG     *rand.Rand  // separate, so that the groups change no other draw of a seed
 	groupWorkers []*resident // of the queue with message groups
@@ -90,25 +91,37 @@ func TestShutdown_RollingRestart(t *testing.T) {
 		}
 	}
 	for _, seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			rng := rand.New(rand.NewPCG(uint64(seed), 0))
-			p := path{routers: strings.Split(oneOf(rng, "A-E1", "A-B", "A-B", "A-B-C", "A-B-C"), "-"), configure: withLoadedQueues}
-			p.ring = len(p.routers) == 3 && rng.IntN(2) == 0
-			c := cell{path: p, size: small, rtt: oneOf(rng, 0, shortRTT, 100*time.Millisecond)}
-			executeWithoutLedger(t, c, func(r *run) {
-				o := &rollout{run: r, rng: rng, mesh: r.routers[0].Mesh(), standby: map[string]bool{}, residents: map[string]*resident{}}
-				o.groupRNG = rand.New(rand.NewPCG(uint64(seed), 1))
-				o.addEdges()
-				o.addGroupWorkers()
-				o.addResidents()
-				o.drawLoad()
-				for _, id := range o.order() {
-					o.restart(id)
-				}
-				o.checkJobs()
-			})
-		})
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { rollOut(t, seed, false) })
 	}
+}
+
+// With stored queues, no job is handed over, and a sole interior router loses none either.
+func TestShutdown_RollingRestartOfStoredQueues(t *testing.T) {
+	for seed := range *rollingSeeds / 2 {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { rollOut(t, seed, true) })
+	}
+}
+
+func rollOut(t *testing.T, seed int, stored bool) {
+	rng := rand.New(rand.NewPCG(uint64(seed), 0))
+	p := path{routers: strings.Split(oneOf(rng, "A-E1", "A-B", "A-B", "A-B-C", "A-B-C"), "-"), configure: withLoadedQueues}
+	if stored {
+		p.configure = withStoredQueues
+	}
+	p.ring = len(p.routers) == 3 && rng.IntN(2) == 0
+	c := cell{path: p, size: small, rtt: oneOf(rng, 0, shortRTT, 100*time.Millisecond)}
+	executeWithoutLedger(t, c, func(r *run) {
+		o := &rollout{run: r, rng: rng, mesh: r.routers[0].Mesh(), standby: map[string]bool{}, residents: map[string]*resident{}, stored: stored}
+		o.groupRNG = rand.New(rand.NewPCG(uint64(seed), 1))
+		o.addEdges()
+		o.addGroupWorkers()
+		o.addResidents()
+		o.drawLoad()
+		for _, id := range o.order() {
+			o.restart(id)
+		}
+		o.checkJobs()
+	})
 }
 
 func oneOf[T any](rng *rand.Rand, choices ...T) T { return choices[rng.IntN(len(choices))] }
@@ -195,7 +208,7 @@ func (o *rollout) watchGroups(w *worker) {
 func (o *rollout) checkGroups() {
 	for _, job := range o.passed {
 		isDeadLetter := slices.ContainsFunc(job.receivers, func(w *worker) bool { return w.source.Address == dead })
-		if !isDeadLetter && !isUnfinished(job) {
+		if o.stored || !isDeadLetter && !isUnfinished(job) {
 			o.Errorf("%v was overtaken in its group", job)
 		}
 	}
@@ -246,6 +259,14 @@ func (o *rollout) leaveLargeJobs(at site) {
 	o.accepted = append(o.accepted, slices.DeleteFunc(slices.Clone(o.messages[first:]), func(m *message) bool { return m.sender != s })...)
 }
 
+// commitJobs sends jobs in a transaction, which needs no worker.
+func (o *rollout) commitJobs(at site) {
+	s := o.dial("transactor", at, config.RoleNormal).begin(0, false, sessionWindow)
+	list := o.sendInTransaction(s, queued, newTemplate(nil, 100), 3, false)
+	o.await(timeout, "the commit", func() bool { return list[0].outcome == messaging.StateAccepted })
+	o.accepted = append(o.accepted, list...)
+}
+
 func (o *rollout) restart(id string) {
 	at := o.at(id)
 	o.submit(o.sender(at, entries), 20).close()
@@ -256,6 +277,9 @@ func (o *rollout) restart(id string) {
 		o.submit(o.senderOn(link), 10).close()
 	}
 	o.leaveLargeJobs(at)
+	if o.stored {
+		o.commitJobs(at)
+	}
 	producer := o.submit(o.sender(site{router: at.router, rtt: 20 * time.Millisecond}, queued), oneOf(o.rng, 5, 60, 400))
 	checkGap := o.publishBeside(id)
 	endImport := o.importJobs(id)
@@ -334,9 +358,9 @@ func (o *rollout) publishBeside(stopping string) (check func()) {
 	}
 }
 
-// checkLog fails on a logged loss, unless no neighbour could take the jobs. That is so only at a sole interior router.
+// checkLog fails on a logged loss, unless no neighbour could take the jobs. That is so only at a sole interior router without a disk.
 func (o *rollout) checkLog(id string) {
-	alone := len(o.interiors) == 1 && id == "A"
+	alone := len(o.interiors) == 1 && id == "A" && !o.stored
 	if alone {
 		o.accepted = nil
 	}

@@ -14,8 +14,8 @@ import (
 )
 
 // watchOrder reports each delivery to w that overtakes an unfinished job of the same sender, or that comes while
-// another worker holds jobs. Excused may allow both.
-func (r *run) watchOrder(w *worker, excused func() bool) {
+// another worker holds jobs. Excused may allow both. The function mayBeMissing, unless it is nil, says which jobs need not arrive.
+func (r *run) watchOrder(w *worker, excused func() bool, mayBeMissing func(*message) bool) {
 	deliver := w.onDelivery
 	w.onDelivery = func(d delivery) {
 		defer deliver(d)
@@ -28,7 +28,7 @@ func (r *run) watchOrder(w *worker, excused func() bool) {
 			}
 		}
 		for _, m := range slices.Backward(r.messages[:d.number-1]) {
-			if m.sender != d.sender {
+			if m.sender != d.sender || mayBeMissing != nil && mayBeMissing(m) {
 				continue
 			}
 			if len(m.verdicts) == 0 && !slices.Contains(m.receivers, w) && len(m.receivers) < 5 {
@@ -114,7 +114,7 @@ func succession(r *run, standbys int) {
 	rng := rand.New(rand.NewPCG(rand.Uint64(), 0))
 	hire := func() {
 		w := r.worker(site{router: pick(rng, r.routers)}, serial, pick(rng, []int{1, 4, 20}), tick+tick/3)
-		r.watchOrder(w, func() bool { return false })
+		r.watchOrder(w, func() bool { return false }, nil)
 	}
 	for range 1 + standbys {
 		hire()

@@ -13,12 +13,17 @@ import (
 // quickBoot are kernel parameters that only save time. With norandmaps, QEMU can reuse the code that it has translated.
 const quickBoot = "quiet mitigations=off cryptomgr.notests tsc=reliable no_timer_check norandmaps nowatchdog init_on_alloc=0 audit=0"
 
-// boot starts the guest. What it writes does not change the stored disk.
-func boot(t *testing.T) {
+// createNetwork creates the interface to which QEMU connects the guest.
+func createNetwork(t *testing.T) {
 	host(t, `ip tuntap add tap0 mode tap
 		ip address add 192.0.2.1/24 dev tap0
-		ip link set tap0 up
-		ln -s "$WORK/guest" guest
+		ip link set tap0 up`)
+}
+
+// boot starts the guest. What it writes does not change the stored disk.
+func boot(t *testing.T) {
+	createNetwork(t)
+	host(t, `ln -s "$WORK/guest" guest
 		printf '%s\n' 'HostName 192.0.2.2' 'IdentityFile guest/key' 'BatchMode yes' 'LogLevel error' 'ConnectTimeout 60' \
 			'KexAlgorithms curve25519-sha256' 'ControlMaster auto' 'ControlPath ssh.socket' 'ControlPersist yes' \
 			'StrictHostKeyChecking no' 'UserKnownHostsFile /dev/null' 'ServerAliveInterval 10' 'ServerAliveCountMax 12' >ssh.conf

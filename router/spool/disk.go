@@ -3,6 +3,8 @@ package spool
 import (
 	"io"
 	"os"
+	"path/filepath"
+	"runtime"
 
 	"sluice/router/base/platform"
 )
@@ -51,6 +53,10 @@ func (systemDisk) List(dir string) (names []string, err error) {
 func (systemDisk) FlushDirectory(path string) error { return platform.FlushDirectory(path) }
 
 func (systemDisk) Lock(path string) (unlock func(), err error) {
+	// On Windows, another user may have created the directory, and could then add or delete jobs.
+	if err := platform.CheckFolder(filepath.Dir(path)); err != nil {
+		return nil, err
+	}
 	f, err := platform.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
@@ -71,7 +77,12 @@ func (systemDisk) Create(path string) (File, error) {
 
 func (systemDisk) Open(path string) (File, error) { return openSystemFile(path, 0) }
 
-func (systemDisk) Rename(from, to string) error { return os.Rename(from, to) }
+func (systemDisk) Rename(from, to string) error {
+	if runtime.GOOS == "windows" { // FlushDirectory does nothing there, so the rename itself must be durable
+		return platform.Rename(from, to, true)
+	}
+	return os.Rename(from, to)
+}
 
 func (systemDisk) Remove(path string) error { return os.Remove(path) }
 

@@ -24,10 +24,12 @@ func TestWindows(t *testing.T) {
 	t.Run("unit tests", func(t *testing.T) {
 		wantText(t, p.run(t, built("platform.test.exe"), "-test.v"), "--- PASS: TestLockConflicts")
 		wantText(t, p.run(t, built("runcmd.test.exe"), "-test.v"), "--- PASS: TestServiceStopsOnceAtShutdown")
+		wantText(t, p.run(t, built("spool.test.exe"), "-test.v", "-test.run=SystemDisk"), "--- PASS: TestSystemDisk")
 	})
 	t.Run("hints", p.testHints)
 	t.Run("another user's folder", p.testForeignFolder)
 	t.Run("CA", p.testCA)
+	t.Run("stored jobs", p.testStoredJobs)
 	t.Run("service", p.testService)
 }
 

@@ -25,7 +25,7 @@ func buildForWine(t *testing.T) {
 	host(t, `go -C "$ROOT/deploy/packages" run . -targets windows/amd64 -only archive -out "$WORK/windows"
 		export GOOS=windows GOARCH=amd64 CGO_ENABLED=0
 		go -C "$ROOT" build -o "$WORK/windows/" ./tests/platforms/testdata/winprobe
-		go -C "$ROOT" test -c -vet=off -o "$WORK/windows/" ./router/base/platform ./cmd/internal/runcmd`)
+		go -C "$ROOT" test -c -vet=off -o "$WORK/windows/" ./router/base/platform ./router/spool ./cmd/internal/runcmd`)
 }
 
 // A pc is a Windows machine under Wine. Its drive C: is below the test's directory, which is also the working directory of

@@ -221,6 +221,43 @@ func TestStored_NothingIsAcceptedWhileFlushesFail(t *testing.T) {
 	})(t)
 }
 
+// A bad sector costs the jobs in it. A disk that fails as a whole costs none, however long that lasts.
+func TestStored_UnreadableJobs(t *testing.T) {
+	for name, isBadSector := range map[string]bool{"bad sector": true, "outage": false} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			d := newDepot(t, storedOptions(storedQueue))
+			var isDown atomic.Bool
+			d.disk.Before(func(op string) error {
+				if isDown.Load() || op == "read" && !isBadSector { // or the jobs would be in memory before the outage
+					return errors.New("input/output error")
+				}
+				return nil
+			})
+			d.store(jobs{to: "q", count: 10, size: 20_000})
+			want := numbers(0, 10)
+			if isBadSector {
+				d.Stop()
+				d.Ended()
+				for path := range d.disk.Files() {
+					d.disk.SetUnreadable(path, 88_000) // the end of one job, and the beginning of the next
+				}
+				d.Router, want = d.Restart(), slices.Delete(want, 3, 5)
+			}
+			isDown.Store(!isBadSector)
+			worker := logNumbers(d.client(), "q", busyWorker)
+			wait(30)
+			wantProblem(t, d.Router, measure.Spool, "cannot write or read")
+			wait(300)
+			d.disk.Before(nil)
+			wait(10)
+			worker.want(t, "the worker", want...)
+			if got := d.status(); got.Damaged != uint64(10-len(want)) || got.Done != uint64(len(want)) {
+				t.Errorf("the spool says %+v", got.Counts)
+			}
+		}))
+	}
+}
+
 func TestStored_FullQueueStopsOnlyItsSenders(t *testing.T) {
 	bubbles(func(t *testing.T) {
 		o := storedOptions(storedQueue)

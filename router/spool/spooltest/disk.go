@@ -53,6 +53,7 @@ type rename struct {
 type inode struct {
 	data, durable []byte
 	writes        []write // that have not been flushed
+	badBytes      []int64 // the offsets that cannot be read
 }
 
 type write struct {
@@ -171,6 +172,13 @@ func (d *Disk) SetFile(path string, data []byte) {
 	}
 	*d.names[path] = inode{data: bytes.Clone(data), durable: bytes.Clone(data)}
 	d.durable[path], d.directories[filepath.Dir(path)] = d.names[path], true
+}
+
+// SetUnreadable fails every read of a file that includes the byte at this offset.
+func (d *Disk) SetUnreadable(path string, at int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.names[path].badBytes = append(d.names[path].badBytes, at)
 }
 
 func (d *Disk) used() (n int64) {
@@ -301,6 +309,9 @@ func (f file) ReadAt(b []byte, at int64) (int, error) {
 	defer f.disk.mu.Unlock()
 	if err != nil {
 		return 0, err
+	}
+	if slices.ContainsFunc(f.badBytes, func(bad int64) bool { return at <= bad && bad < at+int64(len(b)) }) {
+		return 0, errors.New("the simulated disk has a bad sector")
 	}
 	return bytes.NewReader(f.data).ReadAt(b, at)
 }

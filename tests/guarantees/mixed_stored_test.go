@@ -10,7 +10,6 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
-	"sluice/router/spool/spooltest"
 )
 
 // In some runs every router has a disk, and crews work on stored queues. Most crashes are then power cuts. In runs with slow clients,
@@ -66,23 +65,10 @@ func (q crewQueue) sections() (list []config.Address) {
 	return append(list, a)
 }
 
-// disks are those of the routers, by ID.
+// disks is what happens to the disks of the routers.
 type disks struct {
 	rng      *rand.Rand // nil in runs without them
-	of       map[string]*spooltest.Disk
 	troubles []*period
-}
-
-// add returns the disk of a new router, or nil.
-func (d *disks) add(id string) *spooltest.Disk {
-	if d.rng == nil {
-		return nil
-	}
-	if d.of == nil {
-		d.of = map[string]*spooltest.Disk{}
-	}
-	d.of[id] = spooltest.New()
-	return d.of[id]
 }
 
 func (d *disks) hadTroubleSince(t time.Time) bool {
@@ -95,8 +81,8 @@ func (m *mixed) troubleDisks() {
 	if d.rng == nil || !m.slow || d.hadTroubleSince(time.Now()) || d.rng.IntN(12) != 0 {
 		return
 	}
-	id, lasts := pick(d.rng, m.routers).ID, time.Duration(1+d.rng.IntN(50))*100*time.Millisecond
-	disk := d.of[id]
+	r, lasts := pick(d.rng, m.routers), time.Duration(1+d.rng.IntN(50))*100*time.Millisecond
+	id, disk := r.ID, r.Disk()
 	d.troubles = append(d.troubles, &period{time.Now(), time.Now().Add(lasts)})
 	m.coverage["troubles of disks"]++
 	if d.rng.IntN(2) == 0 {
@@ -116,13 +102,15 @@ func (m *mixed) troubleDisks() {
 }
 
 // mayBeUnstored reports whether a job of a stored queue was not accepted for a good reason: its router has ended, or its transaction
-// has had no success, or it was being written as it arrived when the disk failed.
+// was rolled back or met an outage, or it was being written as it arrived when the disk failed.
 func (c *crew) mayBeUnstored(job *message) bool {
 	switch {
 	case !c.isStored, job.outcome == messaging.StateAccepted:
 		return false
 	case !slices.Contains(c.m.live, job.sender.conn.router), slices.Contains(c.rolledBack, job):
 		return true
+	case slices.Contains(c.committed, job):
+		return c.m.disrupted(job.sentAt, job.sentAt.Add(transactionPatience))
 	}
 	isRefused := job.sender.presettled || !job.sender.open() || bytes.Contains(job.outcomeRaw, []byte("cannot be stored"))
 	return job.size > int(defaultLimits.UnboundBytes) && isRefused && c.m.disks.hadTroubleSince(job.sentAt)
@@ -139,6 +127,8 @@ func (c *crew) submitInTransaction() {
 	jobs := c.ledger.sendInTransaction(s, pick(c.rng, []string{c.address, ""}), t.template(100, true), n, rollback)
 	if rollback {
 		c.rolledBack = append(c.rolledBack, jobs...)
+	} else {
+		c.committed = append(c.committed, jobs...)
 	}
 }
 
@@ -166,7 +156,7 @@ func (m *mixed) checkDisks() {
 		return
 	}
 	for _, r := range m.live {
-		isEmpty := func() bool { return len(m.disks.of[r.ID].Files()) == 0 }
+		isEmpty := func() bool { return len(r.Disk().Files()) == 0 }
 		for deadline := time.Now().Add(2 * timeout); !isEmpty() && time.Now().Before(deadline); {
 			m.sleep(time.Second)
 		}

@@ -7,6 +7,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
+	"sluice/router/spool/spooltest"
 	"sluice/tests/harness/bubble"
 )
 
@@ -53,7 +54,9 @@ func (m *mixed) startTuning() {
 // tunedOptions gives a router the settings of the time at which it starts or restarts.
 func (m *mixed) tunedOptions(id string) bubble.Options {
 	o := m.options(id)
-	o.Disk = m.disks.add(id)
+	if m.stored {
+		o.Disk = spooltest.New()
+	}
 	o.LogLevels = logging.AtLeast(logging.Warning)
 	o.Configure = func(c *config.Config) {
 		m.settings.apply(c.Addresses)

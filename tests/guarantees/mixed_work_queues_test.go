@@ -19,7 +19,7 @@ type crew struct {
 	crewQueue
 	rng *rand.Rand
 
-	rolledBack []*message
+	committed, rolledBack []*message // as their senders have asked
 }
 
 // A crewQueue describes the address of a crew.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sluice/router/control/config"
+	"sluice/router/spool/spooltest"
 )
 
 // Crash cuts the router's connections with other routers and then stops it, so that they receive no close frames from it.
@@ -53,6 +54,9 @@ func (r *Router) ReloadWith(rules ...config.Address) {
 		r.T.Fatal(err)
 	}
 }
+
+// Disk returns the disk of the router's options.
+func (r *Router) Disk() *spooltest.Disk { return r.o.Disk }
 
 // PowerCut is like Crash, and then leaves the router's disk as a power cut at this moment would.
 func (r *Router) PowerCut(rng *rand.Rand) {

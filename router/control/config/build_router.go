@@ -2,6 +2,7 @@ package config
 
 import (
 	"net/url"
+	"path/filepath"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -28,6 +29,9 @@ func (b *builder) addRouter(e *entity) {
 	if r.ID == "" {
 		r.ID = map[Mode]string{Standalone: "Standalone_", Interior: "Interior_", EdgeMode: "Edge_"}[r.Mode] + randomSuffix()
 		b.config.GeneratedID = true
+	}
+	if r.SpoolDirectory != "" && !filepath.IsAbs(r.SpoolDirectory) { // or a start in another working directory would miss the jobs
+		r.SpoolDirectory = filepath.Join(filepath.Dir(e.posOf("spoolDirectory").File), r.SpoolDirectory)
 	}
 	b.config.Router = r
 	b.readCyrus(e)

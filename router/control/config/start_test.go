@@ -1,6 +1,7 @@
 package config
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -64,6 +65,19 @@ func TestProbeOfTheSpoolDirectory(t *testing.T) {
 		}
 		if got := c.Warnings.Error(); strings.Contains(got, "x.conf:3:17: warning: the router cannot start") != warns {
 			t.Errorf("%s: %s", dir, got)
+		}
+	}
+}
+
+func TestSpoolDirectoryIsRelativeToItsFile(t *testing.T) {
+	elsewhere := t.TempDir()
+	for dir, want := range map[string]string{"spool": filepath.Join("site", "spool"), elsewhere: elsewhere} {
+		c, problems := LoadText(filepath.Join("site", "x.yaml"), "router: {id: R, spoolDirectory: '"+dir+"'}", Options{})
+		if c == nil {
+			t.Fatal(problems)
+		}
+		if got := c.Router.SpoolDirectory; got != want {
+			t.Errorf("%s is taken for %s, want %s", dir, got, want)
 		}
 	}
 }

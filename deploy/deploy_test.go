@@ -102,6 +102,20 @@ func TestUnit(t *testing.T) {
 	}
 }
 
+// No test builds the Dockerfile. Its image must have the same place for stored jobs as that of "make packages".
+func TestDockerfileVolume(t *testing.T) {
+	data, err := os.ReadFile("Dockerfile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(data), "\nENV SLUICE_VOLUME=/var/lib/sluice\n") {
+		t.Error("the image would not use a volume at /var/lib/sluice")
+	}
+	if strings.Contains(string(data), "\nVOLUME") {
+		t.Error("the image would store jobs on an anonymous volume")
+	}
+}
+
 // The guide's "kubectl exec POD -- sluice" needs the program on the image's PATH.
 func TestDockerfilePath(t *testing.T) {
 	data, err := os.ReadFile("Dockerfile")

@@ -18,7 +18,14 @@ import (
 )
 
 // user is who runs the program in a container. Nobody else has this number, and it is not root.
-const user = "65532"
+const (
+	user   = "65532"
+	userID = 65532
+)
+
+// volume is where stored jobs go if a volume is mounted there. A new named volume takes the owner of the image's directory. The
+// image declares no volume: the next container would not get the anonymous one, and its jobs would be lost.
+const volume = "var/lib/sluice"
 
 // image writes a container image: the program and the certificates of public authorities. There is
 // no shell, and nothing that could be out of date.
@@ -36,7 +43,7 @@ func (r *release) image(p *program) error {
 		Created: v1.Time{Time: r.time}, OS: "linux", Architecture: p.processor,
 		RootFS: must(img.ConfigFile()).RootFS, History: must(img.ConfigFile()).History,
 		Config: v1.Config{
-			User: user + ":" + user, Env: []string{"PATH=/usr/bin", "SLUICE_CRASH_DIR=/var/crash/sluice"},
+			User: user + ":" + user, Env: []string{"PATH=/usr/bin", "SLUICE_CRASH_DIR=/var/crash/sluice", "SLUICE_VOLUME=/" + volume},
 			Entrypoint:   []string{"/usr/bin/sluice", "entrypoint"}, // see cmd/sluice/image.go
 			ExposedPorts: map[string]struct{}{"5672/tcp": {}, "8672/tcp": {}},
 			Labels: map[string]string{
@@ -75,13 +82,14 @@ func (r *release) layer(p *program) (v1.Layer, error) {
 	}
 	var files bytes.Buffer
 	t := tar.NewWriter(&files)
-	for _, dir := range []string{"etc/", "etc/sluice/", "etc/ssl/", "etc/ssl/certs/", "usr/", "usr/bin/", "var/"} {
+	for _, dir := range []string{"etc/", "etc/sluice/", "etc/ssl/", "etc/ssl/certs/", "usr/", "usr/bin/", "var/", "var/lib/"} {
 		if err := t.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: dir, Mode: 0o755, ModTime: r.time}); err != nil {
 			return nil, err
 		}
 	}
 	err = errors.Join(
 		t.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "var/crash/", Mode: 0o1777, ModTime: r.time}), // for any user
+		t.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: volume + "/", Mode: 0o755, Uid: userID, Gid: userID, ModTime: r.time}),
 		addText(t, "etc/passwd", 0o644, []byte("sluice:x:"+user+":"+user+":sluice:/:/usr/bin/sluice\n"), r.time),
 		addText(t, "etc/group", 0o644, []byte("sluice:x:"+user+":\n"), r.time),
 		addText(t, "etc/ssl/certs/ca-certificates.crt", 0o644, roots.Bytes(), r.time),

@@ -36,6 +36,9 @@ func unpack(t testing.TB, r io.Reader, dir string) {
 		path := filepath.Join(dir, h.Name)
 		if h.Typeflag == tar.TypeDir {
 			must(t, os.MkdirAll(path, 0o755))
+			if h.Uid != 0 {
+				must(t, os.Chown(path, h.Uid, h.Gid))
+			}
 			continue
 		}
 		must(t, os.MkdirAll(filepath.Dir(path), 0o755))
@@ -94,13 +97,17 @@ listener {
 }
 `
 
-// Without arguments the image names two ways to start it, and both work. Its user is not root, and it is small.
-func TestImage(t *testing.T) {
-	m := bare(t)
+// imageSettings say how a container of the image starts.
+type imageSettings struct {
+	User                 string
+	Env, Entrypoint, Cmd []string
+	Volumes              map[string]any
+}
+
+// unpackImage gives a bare machine the files of the image.
+func (m *machine) unpackImage() imageSettings {
+	t := m.t
 	file := one(t, released(t), "*_image_*.tar")
-	if info, err := os.Stat(file); err != nil || info.Size() > 20<<20 {
-		t.Errorf("%v, the image has %d bytes", err, info.Size())
-	}
 	f, err := os.Open(file)
 	must(t, err)
 	defer f.Close()
@@ -120,12 +127,7 @@ func TestImage(t *testing.T) {
 		Layers []descriptor
 	}
 	read(index.Manifests[0].Digest, &manifest)
-	var image struct {
-		Config struct {
-			User                 string
-			Env, Entrypoint, Cmd []string
-		}
-	}
+	var image struct{ Config imageSettings }
 	read(manifest.Config.Digest, &image)
 	for _, l := range manifest.Layers {
 		data, err := os.Open(filepath.Join(layout, strings.ReplaceAll(l.Digest, "sha256:", "blobs/sha256/")))
@@ -135,7 +137,16 @@ func TestImage(t *testing.T) {
 		unpack(t, z, m.root)
 		data.Close()
 	}
-	c := image.Config
+	return image.Config
+}
+
+// Without arguments the image names two ways to start it, and both work. Its user is not root, and it is small.
+func TestImage(t *testing.T) {
+	m := bare(t)
+	if info, err := os.Stat(one(t, released(t), "*_image_*.tar")); err != nil || info.Size() > 20<<20 {
+		t.Errorf("%v, the image has %d bytes", err, info.Size())
+	}
+	c := m.unpackImage()
 	user, _, _ := strings.Cut(c.User, ":")
 	id, err := strconv.Atoi(user)
 	if err != nil || id == 0 {

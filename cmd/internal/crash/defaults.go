@@ -4,21 +4,15 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 
 	"sluice/router/control/config"
+	"sluice/router/control/files"
 )
 
-// ServiceDir returns the state directory that systemd has given to the service, or "".
-func ServiceDir() string {
-	dir, _, _ := strings.Cut(os.Getenv("STATE_DIRECTORY"), ":")
-	return dir
-}
-
-// DefaultDir returns the directory for crash reports within $STATE_DIRECTORY, $XDG_STATE_HOME or ~/.local/state, in that
-// order of preference. It returns "none" if neither variable is usable and the user has no home directory.
+// DefaultDir returns the directory for crash reports within [files.StateDirectory], $XDG_STATE_HOME or ~/.local/state, in that
+// order of preference. It returns "none" if the first two are unusable and the user has no home directory.
 func DefaultDir() string {
-	if dir := ServiceDir(); dir != "" {
+	if dir := files.StateDirectory(); dir != "" {
 		return filepath.Join(dir, "crashes")
 	}
 	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {

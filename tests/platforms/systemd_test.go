@@ -45,6 +45,7 @@ func TestSystemd(t *testing.T) {
 			fails logged . -p warning
 			systemd-analyze verify --man=no sluice.service sluice-names.service 2>&1 | fails grep sluice`)
 	})
+	step(t, "stored jobs", testStoredJobsOfTheService)
 	step(t, "reload", testReload)
 	step(t, "names", testNames)
 	step(t, "sandbox", testSandbox)
@@ -64,6 +65,32 @@ func TestSystemd(t *testing.T) {
 	step(t, "refused deb", func(t *testing.T) { testRefusedUpgrade(t, "deb") })
 	step(t, "refused rpm", func(t *testing.T) { testRefusedUpgrade(t, "rpm") })
 	step(t, "rpm", testRPM)
+}
+
+// The package's configuration has no spoolDirectory. Each end of the router leaves 100 more jobs, for which no worker is there yet.
+func testStoredJobsOfTheService(t *testing.T) {
+	guest(t, `store() { seq $1 $2 | sluice send jobs --file - --lines --timeout 90s; }
+		fails grep spoolDirectory $conf
+		fails test -e /var/lib/sluice/sluice.spool
+		cp $conf unchanged.conf
+		add address 'prefix: jobs' 'workQueue: yes' 'acceptWhen: stored'
+		systemctl reload sluice
+		store 1 100
+		test "$(stat -c %a /var/lib/sluice/sluice.spool)" = 700
+
+		systemctl restart sluice
+		eventually logged 'stored jobs found.*jobs=100'
+		fails logged spoolDirectory
+		store 101 200
+
+		systemctl kill -s KILL sluice
+		eventually logged 'stored jobs found.*jobs=200'
+		eventually systemctl is-active sluice
+		sluice receive jobs --count 200 --timeout 90s >received
+		seq 200 | cmp - received
+
+		cp unchanged.conf $conf
+		systemctl restart sluice`)
 }
 
 func testReload(t *testing.T) {

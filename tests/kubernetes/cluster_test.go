@@ -149,7 +149,13 @@ func (c *cluster) start(owner, name, address string) *harness.Binary {
 		must(c.t, os.WriteFile(mounted.Replace("/etc/sluice/config/"+file), []byte(text), 0o600))
 	}
 	args := arguments(box, name, mounted)[1:]
-	p := harness.Start(c.t, "# All is in the files of the pod.\n", harness.Args(args...), harness.Env("POD_NAME="+name))
+	env := []string{"POD_NAME=" + name}
+	for _, variable := range box.Env {
+		if variable.Name == "STATE_DIRECTORY" {
+			env = append(env, variable.Name+"="+mounted.Replace(variable.Value+"/"))
+		}
+	}
+	p := harness.Start(c.t, "# All is in the files of the pod.\n", harness.Args(args...), harness.Env(env...))
 	c.mu.Lock()
 	c.pods[name] = p
 	c.mu.Unlock()

@@ -46,8 +46,16 @@ type spec struct {
 	Ports []struct {
 		TargetPort string `yaml:"targetPort"`
 	}
-	Claims   []struct{ Metadata struct{ Name string } } `yaml:"volumeClaimTemplates"`
-	DNSNames []string                                   `yaml:"dnsNames"`
+	Claims   []claim  `yaml:"volumeClaimTemplates"`
+	DNSNames []string `yaml:"dnsNames"`
+}
+
+type claim struct {
+	Metadata struct{ Name string }
+	Spec     struct {
+		Class     string `yaml:"storageClassName"`
+		Resources struct{ Requests struct{ Storage string } }
+	}
 }
 
 type container struct {

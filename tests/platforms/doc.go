@@ -1,6 +1,9 @@
 // Package platforms tests the results of "make packages" on real systems: the .deb and the .rpm under systemd, the chart
 // under a kubelet, the arm64 program under qemu-user, and the Windows program under Wine. Run it with "make test-platforms".
 //
+// On each platform except arm64, stored jobs must survive the end of their router. TestPowerCuts also kills a whole guest
+// under traffic, 20 times.
+//
 // The chart runs on one emulated node of Kubernetes 1.34, with a real kubelet, containerd, kube-proxy and CoreDNS, and with
 // the restricted Pod Security Standard enforced. The tests cover the guide's installation, an upgrade from the previous
 // release, a rollout under traffic, changed Secrets, and pods that join as sites with local volumes. They use the image of

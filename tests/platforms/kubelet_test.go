@@ -16,6 +16,7 @@ func serviceURL() string { return "amqp://" + serviceIP }
 func cluster(t *testing.T, script string) {
 	t.Helper()
 	host(t, `service=$1
+		open=$(printf 'listeners.%s.allowInsecure=true\n' clients routers edge-routers | paste -sd,)
 		ready() { kubectl rollout status statefulset/sluice --timeout 10m || { kubectl describe pods >pods.log; false; }; }
 		release() {
 			helm upgrade --install sluice "$1"/sluice-*.tgz --set image.pullPolicy=Never,service.clusterIP=$service "${@:2}"
@@ -23,6 +24,21 @@ func cluster(t *testing.T, script string) {
 		}
 		uninstall() { helm uninstall sluice; kubectl delete pods --all --timeout 5m; }
 		secret() { kubectl create secret generic "$@" --dry-run=client -o yaml | kubectl apply -f -; }
+		# volume CLAIM provides a directory that belongs to root, as a new file system does.
+		volume() {
+			guest mkdir -p /volumes/$1/lost+found
+			kubectl apply -f - <<-END
+				apiVersion: v1
+				kind: PersistentVolume
+				metadata: {name: $1}
+				spec:
+				  capacity: {storage: 1Gi}
+				  accessModes: [ReadWriteOnce]
+				  local: {path: /volumes/$1}
+				  claimRef: {namespace: default, name: $1}
+				  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}
+			END
+		}
 		# healthy [PATTERN] allows only the warnings that match.
 		healthy() {
 			eventually kubectl exec sluice-0 -- sluice stat problems --all
@@ -42,6 +58,8 @@ func TestKubelet(t *testing.T) {
 	step(t, "boot", boot)
 	step(t, "control plane", startControlPlane)
 	step(t, "node", startNode)
+	step(t, "image with a volume", testImageWithVolume)
+	step(t, "stored jobs", testStoredJobsOfTheChart)
 	step(t, "installation", testDocumentedInstallation)
 	step(t, "sites", testPodsAsSites)
 	step(t, "secrets", testSecrets)
@@ -102,7 +120,7 @@ func testDocumentedInstallation(t *testing.T) {
 }
 
 func testChartUpgrade(t *testing.T) {
-	cluster(t, `release "$OLD"
+	cluster(t, `release "$OLD" --set "$open"
 		eventually messages --url amqp://$service`)
 	clients := steady.Start("orders", serviceURL, serviceURL)
 	defer clients.End(t)
@@ -111,9 +129,9 @@ func testChartUpgrade(t *testing.T) {
 		printf '%s\n' 'address {' 'prefix: failed' 'workQueue: yes' '}' >>jobs.conf
 		# The control of testRollout must not keep its messages.
 		printf '%s\n' 'address {' 'prefix: plain' 'withoutReceiver: pause' '}' >>jobs.conf
-		fails helm upgrade sluice "$WORK"/dist/sluice-*.tgz --reuse-values 2>refusal
-		open=$(grep -o 'listeners[a-z.-]*allowInsecure=true' refusal | paste -sd,)
-		release "$WORK/dist" --set-file config=jobs.conf --set "$open"
+		release "$WORK/dist" --reuse-values --set-file config=jobs.conf
+		kubectl get statefulset sluice -o yaml >present
+		fails grep volumeClaimTemplates present
 		kubectl get pods -o 'jsonpath={..image}' >images
 		fails grep -F :`+oldVersion+` images`)
 }
@@ -164,18 +182,7 @@ func testPodsAsSites(t *testing.T) {
 		mkdir tokens
 		for pod in sluice-0 sluice-1; do
 			sluice mesh invite $pod --dir paris --client-hosts $service >tokens/$pod
-			guest mkdir -p /volumes/$pod/lost+found
-			kubectl apply -f - <<-END
-				apiVersion: v1
-				kind: PersistentVolume
-				metadata: {name: $pod}
-				spec:
-				  capacity: {storage: 1Gi}
-				  accessModes: [ReadWriteOnce]
-				  local: {path: /volumes/$pod}
-				  claimRef: {namespace: default, name: site-$pod}
-				  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}
-			END
+			volume site-$pod
 		done
 		secret tokens --from-file=tokens
 		release "$WORK/dist" --set replicas=2,mesh.join.secretName=tokens,mesh.join.clients=true,mesh.peers.paris.host=192.0.2.1

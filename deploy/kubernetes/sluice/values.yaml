@@ -42,6 +42,15 @@ envFrom: []
 # Names of Secrets. Their files are in /etc/sluice/secrets/NAME.
 secrets: []
 
+# A persistent volume for each router, which acceptWhen: stored needs. With mesh.join, the site's volume is used instead.
+# To change these values in an existing release, follow "Stored jobs" in the guide's chapter on Kubernetes.
+spool:
+  enabled: false
+  # Empty: the cluster's default.
+  className: ""
+  # In Mi, Gi or Ti. It is also the default of router.spoolLimit.
+  size: 10Gi
+
 # A Secret whose file "users" has a line for each user, as "sluice users add" writes them. Clients need a way to log in:
 # this Secret, tls.clientCertificates, mesh.join.clients, or an oauthProvider in listeners.clients.
 users:
@@ -88,7 +97,7 @@ mesh:
     clients: false
     # More arguments of "sluice mesh join", such as --via or --proxy.
     extraArgs: []
-    # The volume of each pod, for its key, its certificates and the mesh's configuration.
+    # The volume of each pod, for its key, its certificates, the mesh's configuration and its stored jobs.
     storage:
       # Empty: the cluster's default.
       className: ""
@@ -163,7 +172,7 @@ extraContainers: []
 extraVolumes: []
 extraVolumeMounts: []
 # These override single fields. The defaults meet the restricted Pod Security Standard, and fix no user or group ID,
-# except for fsGroup with mesh.join. null removes a field.
+# except for fsGroup with mesh.join or spool. null removes a field.
 podSecurityContext: {}
 securityContext: {}
 readinessProbe: {}

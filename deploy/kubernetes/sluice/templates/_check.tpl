@@ -46,6 +46,7 @@ value. Whatever follows a nested map in its section is left to the router.
 {{- include "sluice.check" (dict "root" . "text" $v.config "where" "config") -}}
 {{- include "sluice.check" (dict "root" . "text" $v.edge.config "where" "edge.config") -}}
 {{- include "sluice.validateJoin" . -}}
+{{- include "sluice.validateSpool" . -}}
 {{- if and ($v.mesh.service).enabled (not (include "sluice.meshSecret" .)) -}}
 {{- fail "mesh.service would let anyone join the mesh: set mesh.secretName, mesh.issuer.name or mesh.tls" -}}
 {{- end -}}

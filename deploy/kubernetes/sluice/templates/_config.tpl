@@ -41,7 +41,8 @@
 {{- if hasKey $given $key }}{{ fail (printf "router.%s is set by the chart: see the values mesh.site, edge and shutdown" $key) }}{{ end -}}
 {{- end -}}
 {{- $site := and (include "sluice.tokens" .root) (dict "managementFileAccess" "none") -}}
-{{ include "sluice.section" (dict "root" .root "type" "router" "layers" (list $site $given $fixed) "where" "router") }}
+{{- $spool := and (not $edge) (include "sluice.spoolSize" .root) (dict "spoolLimit" (include "sluice.spoolSize" .root)) -}}
+{{ include "sluice.section" (dict "root" .root "type" "router" "layers" (list $site $spool $given $fixed) "where" "router") }}
 {{- if include "sluice.tls" .root }}
 
 sslProfile {

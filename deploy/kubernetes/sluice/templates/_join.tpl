@@ -55,21 +55,6 @@ volumeMounts:
   {{- end }}
 {{- end }}
 
-{{/* The claim for a site's volume. It has no labels, since they change with the chart's version and the claim must not. */}}
-{{- define "sluice.siteClaim" -}}
-{{- $storage := .Values.mesh.join.storage | default dict -}}
-metadata:
-  name: site
-spec:
-  accessModes: [ReadWriteOnce]
-  {{- with $storage.className }}
-  storageClassName: {{ quote . }}
-  {{- end }}
-  resources:
-    requests:
-      storage: {{ $storage.size | default "1Gi" | quote }}
-{{- end }}
-
 {{/* Fails on values that do not fit mesh.join. */}}
 {{- define "sluice.validateJoin" -}}
 {{- $v := .Values -}}

@@ -6,6 +6,7 @@ the text whose changes restart the pod; and resources.
 {{- $v := .root.Values -}}
 {{- $name := include "sluice.name" .root -}}
 {{- $tokens := include "sluice.tokens" .root -}}
+{{- $spool := and (eq .kind "router") (include "sluice.spoolSize" .root) -}}
 {{- /* config omits the connectors within the release, so that scaling restarts no pod. Add mesh.connector, so that changing it restarts the pods. */ -}}
 {{- $config := .config -}}
 {{- with $v.mesh.connector }}{{ $config = print $config (toYaml .) }}{{ end -}}
@@ -88,6 +89,11 @@ spec:
         - name: SLUICE_MESH_DIR
           value: {{ include "sluice.siteDir" .root }}
         {{- end }}
+        {{- if $spool }}
+        {{- /* This is not in the ConfigMap, which older pods without the volume read too. */}}
+        - name: STATE_DIRECTORY
+          value: /var/lib/sluice
+        {{- end }}
         {{- with $v.env }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -138,6 +144,10 @@ spec:
         {{- if $tokens }}
         - name: site
           mountPath: {{ include "sluice.siteDir" .root | dir }}
+        {{- end }}
+        {{- if $spool }}
+        - name: spool
+          mountPath: /var/lib/sluice
         {{- end }}
         {{- range $v.secrets }}
         - name: {{ include "sluice.secretVolume" . }}
@@ -191,8 +201,8 @@ serviceAccountName: {{ . }}
 {{- end }}
 enableServiceLinks: false
 securityContext:
-  {{- /* Without fsGroup, only root could write to a site's new volume. */}}
-  {{- $volume := and (include "sluice.tokens" .) (dict "fsGroup" 65532 "fsGroupChangePolicy" "OnRootMismatch") }}
+  {{- /* Without fsGroup, only root could write to a new volume. */}}
+  {{- $volume := and (or (include "sluice.tokens" .) (include "sluice.spoolSize" .)) (dict "fsGroup" 65532 "fsGroupChangePolicy" "OnRootMismatch") }}
   {{- include "sluice.override" (list $volume (dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault")) .Values.podSecurityContext) | nindent 2 }}
 {{- range $key := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" }}
 {{- with index $.Values $key }}

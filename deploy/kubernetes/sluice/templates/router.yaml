@@ -55,8 +55,12 @@ spec:
   template:
     {{- include "sluice.pod" (dict "root" . "kind" "router" "files" $files "config" (print $config .Values.config) "resources" .Values.resources) | nindent 4 }}
   {{- if include "sluice.tokens" . }}
+  {{- $storage := .Values.mesh.join.storage | default dict }}
   volumeClaimTemplates:
-    - {{ include "sluice.siteClaim" . | indent 6 | trim }}
+    - {{ include "sluice.claim" (dict "name" "site" "size" ($storage.size | default "1Gi") "className" $storage.className) | indent 6 | trim }}
+  {{- else if include "sluice.spoolSize" . }}
+  volumeClaimTemplates:
+    - {{ include "sluice.claim" (dict "name" "spool" "size" (include "sluice.spoolSize" .) "className" .Values.spool.className) | indent 6 | trim }}
   {{- end }}
 ---
 # The names by which routers find each other, also while they start and stop.

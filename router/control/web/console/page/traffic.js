@@ -18,9 +18,10 @@ import { addressOf, number } from "./words.js";
 const COUNTERS = ["fromClients", "toClients", "fromBrokers", "toBrokers", ...OUTCOMES, "failedAttempts"];
 const BACKLOG = ["waiting", "unsettled"];
 const SUMMED = [...COUNTERS, ...BACKLOG, "senders", "receivers", "brokerSenders", "brokerReceivers", "stuckReceivers", "paused", "deadLetters",
-  "rateLimitedSenders"];
+  "rateLimitedSenders", "storedJobs"];
 const FLAGS = ["distribution", "dynamic", "linkRouted", "full"];
-const TRAFFIC = ["address", ...SUMMED, ...FLAGS, "workQueueSettings", "oldestJobSeconds", "underWay", "lastFailure", "lastError", "lastFailureUser", "lastFailureContainer"];
+const TRAFFIC = ["address", ...SUMMED, ...FLAGS, "workQueueSettings", "oldestJobSeconds", "storedBytes", "underWay",
+  "lastFailure", "lastError", "lastFailureUser", "lastFailureContainer"];
 const CONNECTION = ["identity", "container", "role", "dir", "active", "bytesIn", "bytesOut"];
 /** An address is stuck when its backlog has not moved for this long. */
 const STUCK_AFTER = 10_000;
@@ -180,6 +181,9 @@ export class Traffic {
       for (const name of FLAGS) sum[name] ||= row[name];
       // A job is retried by the settings of its sender's router. Qpid Dispatch reports neither those nor paused jobs.
       if (row.workQueueSettings && (row.waiting || row.senders || !sum.workQueue)) sum.workQueue = row.workQueueSettings;
+      if (row.storedJobs || (row.workQueueSettings?.acceptWhen === "stored" && (row.senders || row.full))) {
+        (sum.disks ??= []).push({ router: router.id, jobs: row.storedJobs, bytes: row.storedBytes, full: row.full });
+      }
       if (row.oldestJobSeconds != null) sum.oldestJobSeconds = Math.max(sum.oldestJobSeconds ?? 0, row.oldestJobSeconds);
       sum.pausedUnknown ||= row.waiting > 0 && row.paused == null;
       // Each router has its own last failure. One whose count has just risen has the newest.

@@ -1,6 +1,7 @@
 import { encodeMessage } from "../amqp.js";
 import { balanceBar, balanceCard, failureText } from "../balance.js";
 import { trafficCharts } from "../chart.js";
+import { disksCard } from "../disks.js";
 import { h } from "../dom.js";
 import { loadLinks } from "../links.js";
 import { facts, linkTo, missingNote, pill, stateColumn, tiles, trafficFigures } from "../parts.js";
@@ -97,6 +98,7 @@ export default {
         "Oldest job": a.waiting + a.unsettled > 0 && a.oldestJobSeconds != null && duration(a.oldestJobSeconds),
         "Dead letters": a.deadLetters > 0 && a.deadLetters,
         Subscriptions: topic && subscriptions.rows.length + subscriptions.omitted }, page.traffic)),
+      disksCard(a),
       a.workQueue && workQueueCard(a),
       balanceCard(page.traffic, `address/${name}`, attempts(a)),
       trafficCharts(history, `address/${name}`, ownDeliveries),
@@ -144,10 +146,12 @@ function queueSummary(queue) {
 /** @param {import("../types.js").Entity} a */
 function workQueueCard({ workQueue: queue, distribution }) {
   const worker = queue.singleActive ? "a single active worker" : `the ${distribution === "closest" ? "nearest" : "least busy"} worker`;
+  const retries = `for ${retryPeriod(queue)}`;
+  const byDefault = queue.acceptWhen === "stored" ? "without a limit" : `${retries}, or without a limit if nobody would resend the job`;
   return facts("Work queue", {
     "Jobs go to": queue.messageGroups ? `${worker}, one of each message group at a time` : worker,
     "A job is accepted": queue.acceptWhen === "queued" ? "when it is queued, unless it is durable" : `when it is ${queue.acceptWhen}`,
-    "Retries": `for ${retryPeriod(queue)}${limitsRetries(queue) ? "" : ", or without a limit if nobody would resend the job"}`,
+    "Retries": limitsRetries(queue) ? retries : byDefault,
     "Worker timeout": queue.unsettledTimeoutSeconds ? period(queue.unsettledTimeoutSeconds) : "none",
     "Dead-letter address": queue.deadLetterAddress ? linkTo("addresses", queue.deadLetterAddress) : "none",
   });

@@ -316,6 +316,26 @@ func TestDamageCostsOnlyItsJobs(t *testing.T) {
 	}
 }
 
+// A torn write of one page must leave the other intact.
+func TestPagesAreWrittenInTurns(t *testing.T) {
+	disk, path := tenJobs(t)
+	j, read := reopen(t, disk, DefaultLimit)
+	var written []int
+	for n := range 4 {
+		before := disk.Files()[path]
+		j.finish(read.places[n].segment, n)
+		j.maintain(clock.Now(), true)
+		for slot, after := 0, disk.Files()[path]; slot < 2; slot++ {
+			if !bytes.Equal(before[slot*pageBytes:][:pageBytes], after[slot*pageBytes:][:pageBytes]) {
+				written = append(written, slot)
+			}
+		}
+	}
+	if !slices.Equal(written, []int{0, 1, 0, 1}) && !slices.Equal(written, []int{1, 0, 1, 0}) {
+		t.Errorf("the pages are written in the order %v", written)
+	}
+}
+
 func TestFailingJobsKeepNoSpaceOfOthers(t *testing.T) {
 	disk := spooltest.New()
 	j, read := reopen(t, disk, DefaultLimit)

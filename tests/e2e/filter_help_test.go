@@ -61,10 +61,12 @@ func (n *filterNet) check(err error) {
 	}
 }
 
-func (n *filterNet) session(r *bubble.Router) *rawclient.Session {
+func (n *filterNet) session(r *bubble.Router) *rawclient.Session { return n.sessionIn(r, "") }
+
+func (n *filterNet) sessionIn(r *bubble.Router, vhost string) *rawclient.Session {
 	nc, err := r.DialConn(config.RoleNormal, 0)
 	n.check(err)
-	c, err := rawclient.Client(nc, rawclient.Options{Container: "client", MaxFrame: 16384, Window: 2048})
+	c, err := rawclient.Client(nc, rawclient.Options{Container: "client", Hostname: vhost, MaxFrame: 16384, Window: 2048})
 	n.check(err)
 	n.t.Cleanup(c.Abort)
 	return c.MustSession()

@@ -53,7 +53,9 @@ func newEdgeDepot(t *testing.T, addresses ...config.Address) (d *depot, office *
 	return d, m.Router("office"), line
 }
 
-func (d *depot) client() *rawclient.Session { return d.session(d.Router) }
+func (d *depot) client() *rawclient.Session { return d.clientOf("") }
+
+func (d *depot) clientOf(tenant string) *rawclient.Session { return d.sessionIn(d.Router, tenant) }
 
 func (d *depot) powerCut() {
 	d.PowerCut(rand.New(rand.NewPCG(1, 1)))
@@ -64,7 +66,7 @@ func (d *depot) status() spool.Status { return d.Inside().Spool.Status() }
 
 // jobs describes durable messages with consecutive numbers.
 type jobs struct {
-	to                 string
+	to, tenant         string
 	first, count, size int
 	anonymous, settled bool
 	edit               func(n int, m *messaging.Message)
@@ -92,7 +94,7 @@ func (d *depot) send(j jobs) *rawclient.Sender {
 	if j.anonymous {
 		target = ""
 	}
-	out := d.client().MustSender(target, rawclient.SenderOptions{Name: "out"})
+	out := d.clientOf(j.tenant).MustSender(target, rawclient.SenderOptions{Name: "out"})
 	for _, n := range numbers(j.first, j.count) {
 		if out.Credit() == 0 {
 			if wait(1); out.Credit() == 0 {
@@ -647,6 +649,10 @@ func TestStored_LargeJobsInLittleMemory(t *testing.T) {
 		d.store(jobs{to: "q/served", count: 2, size: 20_000_000})
 		d.Stop()
 		d.Router = d.Restart()
+		wait(5)
+		if used := d.Memory().InUse(); used > 10<<20 {
+			t.Errorf("jobs without a worker take %d bytes of memory", used)
+		}
 		worker := logNumbers(d.client(), "q/served", busyWorker)
 		wait(10)
 		worker.want(t, "the worker", 0, 1)

@@ -1,0 +1,118 @@
+package e2e
+
+import (
+	"fmt"
+	"testing"
+
+	"sluice/amqp"
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+	"sluice/router/control/measure"
+	"sluice/router/spool"
+	"sluice/tests/harness/bubble"
+	rawclient "sluice/tests/raw"
+)
+
+// This file tests how the spool is shared, and what senders and operators notice when it has no room.
+
+func newTenantDepot(t *testing.T) *depot {
+	o := storedOptions(config.Address{Pattern: "*/q/#", WorkQueue: true, AcceptWhen: "stored", DeadLetterAddress: "failed"},
+		config.Address{Pattern: "*/failed", WorkQueue: true, AcceptWhen: "stored"})
+	o.Listener.MultiTenant = true
+	o.Configure = func(c *config.Config) { c.Router.SpoolLimit = 4 << 20 }
+	return newDepot(t, o)
+}
+
+// However many queues a tenant fills, it gets no more than a single queue would.
+func TestStored_TenantLeavesRoomForOthers(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		d := newTenantDepot(t)
+		for i := range 4 {
+			d.send(jobs{to: fmt.Sprint("q/", i), tenant: "greedy", count: 400, size: 10_000})
+		}
+		if used := d.status().Bytes; used < 2<<20 || used > 3<<20 {
+			t.Errorf("the tenant takes %d bytes of 4 MiB, want at most about 70 %%", used)
+		}
+		d.store(jobs{to: "q", tenant: "modest", count: 20, size: 10_000})
+	})(t)
+}
+
+func TestStored_JobKeepsItsTenantAcrossARestart(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		d := newTenantDepot(t)
+		d.store(jobs{to: "q", tenant: "acme", count: 3, edit: func(_ int, m *messaging.Message) { m.Header.TTL, m.Header.HasTTL = 5000, true }})
+		d.powerCut()
+		reader := logNumbers(d.clientOf("acme"), "failed", busyWorker)
+		wait(10)
+		reader.want(t, "the tenant's reader", 0, 1, 2)
+	})(t)
+}
+
+func TestStored_FullDiskGivesNoCreditAndHoldsUpNoOtherAddress(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		d := newDepot(t, storedOptions(storedQueue))
+		d.disk.SetCapacity(1)
+		live := logNumbers(d.client(), "other", busyWorker)
+		anonymous := d.send(jobs{to: "q", count: 1000, anonymous: true})
+		if anonymous.Credit() == 0 {
+			t.Fatalf("the anonymous sender has no credit after %d jobs", anonymous.Result().Sent)
+		}
+		d.check(anonymous.Send(jobs{to: "other"}.encode(7), false))
+		late := d.client().MustSender("q", rawclient.SenderOptions{Name: "late"})
+		wait(2)
+		live.want(t, "the other address's receiver", 7)
+		d.wantAccepted(anonymous, 1)
+		if late.Credit() > 0 {
+			t.Errorf("a new sender has credit for %d jobs", late.Credit())
+		}
+		d.disk.SetCapacity(0)
+		wait(2)
+		d.wantAccepted(anonymous, 1001)
+		if late.Credit() == 0 {
+			t.Error("the new sender has no credit although there is room")
+		}
+	})(t)
+}
+
+// That is how the policy of another router refuses a job, which says nothing about the job.
+func TestStored_RefusedJobStays(t *testing.T) {
+	for _, condition := range []amqp.Condition{amqp.CondUnauthorizedAccess, amqp.CondResourceLimitExceeded} {
+		t.Run(string(condition), bubbles(func(t *testing.T) {
+			d := newDepot(t, storedOptions(storedQueue))
+			d.store(jobs{to: "q", count: 1})
+			if attempts := d.answerAll("q", messaging.Rejected(amqp.Errorf(condition, "not now")), 12); attempts != 3 {
+				t.Errorf("the job was sent %d times in 12 s, want once in 5 s", attempts)
+			}
+			d.answerAll("q", messaging.Accepted, 6)
+			if got := d.status().Counts; got != (spool.Counts{Stored: 1, Done: 1}) {
+				t.Errorf("the spool has counted %+v", got)
+			}
+		}))
+	}
+}
+
+func TestStored_NumberOfQueuesIsLimited(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		const limit = 1000
+		d := newDepot(t, storedOptions(storedQueue))
+		out := d.send(jobs{count: limit + 1, anonymous: true, edit: func(n int, m *messaging.Message) { m.Properties.To = fmt.Sprint("q/", n) }})
+		if got := out.Result(); got.Accepted != limit || got.Rejected != 1 {
+			t.Errorf("%d jobs are accepted and %d rejected, want %d and 1", got.Accepted, got.Rejected, limit)
+		}
+	})(t)
+}
+
+func TestStored_JobsOfAnotherRouterAreReported(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		o := storedOptions(storedQueue)
+		m := bubble.NewMesh(t, o, "old")
+		d := &depot{&filterNet{Mesh: m, t: t}, m.Router("old"), o.Disk}
+		d.store(jobs{to: "q", count: 1})
+		if ids := m.Add(o, "neighbour").Inside().Spool.Status().Abandoned; len(ids) > 0 {
+			t.Errorf("the jobs of %v count as abandoned while that router runs", ids)
+		}
+		d.Stop()
+		d.Ended()
+		wantProblem(t, m.Add(o, "new"), measure.Spool, `the id "old"`)
+	})(t)
+}

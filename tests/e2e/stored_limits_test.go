@@ -15,18 +15,18 @@ import (
 
 // This file tests how the spool is shared, and what senders and operators notice when it has no room.
 
-func newTenantDepot(t *testing.T) *depot {
+// newTenantDepot returns a router whose listener is multiTenant if hasTenants is true at its start.
+func newTenantDepot(t *testing.T, hasTenants *bool) *depot {
 	o := storedOptions(config.Address{Pattern: "*/q/#", WorkQueue: true, AcceptWhen: "stored", DeadLetterAddress: "failed"},
 		config.Address{Pattern: "*/failed", WorkQueue: true, AcceptWhen: "stored"})
-	o.Listener.MultiTenant = true
-	o.Configure = func(c *config.Config) { c.Router.SpoolLimit = 4 << 20 }
+	o.Configure = func(c *config.Config) { c.Router.SpoolLimit, c.Listeners[0].MultiTenant = 4<<20, *hasTenants }
 	return newDepot(t, o)
 }
 
 // However many queues a tenant fills, it gets no more than a single queue would.
 func TestStored_TenantLeavesRoomForOthers(t *testing.T) {
 	bubbles(func(t *testing.T) {
-		d := newTenantDepot(t)
+		d := newTenantDepot(t, new(true))
 		for i := range 4 {
 			d.send(jobs{to: fmt.Sprint("q/", i), tenant: "greedy", count: 400, size: 10_000})
 		}
@@ -39,10 +39,12 @@ func TestStored_TenantLeavesRoomForOthers(t *testing.T) {
 
 func TestStored_JobKeepsItsTenantAcrossARestart(t *testing.T) {
 	bubbles(func(t *testing.T) {
-		d := newTenantDepot(t)
+		hasTenants := true
+		d := newTenantDepot(t, &hasTenants)
 		d.store(jobs{to: "q", tenant: "acme", count: 3, edit: func(_ int, m *messaging.Message) { m.Header.TTL, m.Header.HasTTL = 5000, true }})
+		hasTenants = false // so that only the job itself knows its tenant
 		d.powerCut()
-		reader := logNumbers(d.clientOf("acme"), "failed", busyWorker)
+		reader := logNumbers(d.client(), "acme/failed", busyWorker)
 		wait(10)
 		reader.want(t, "the tenant's reader", 0, 1, 2)
 	})(t)

@@ -28,6 +28,8 @@ type clientOptions struct {
 	competing  bool // receivers of one address share its messages
 	durable    bool // each receiving link is a durable subscription
 	prefetch   int  // the credit of a receiving link; 0 for receiverCredit
+	stored     bool // messages are durable
+	window     int  // the most unacknowledged messages; 0 for no limit
 	responder  bool // onMessage needs replyTo
 	// edgeID, if set, makes the connection the uplink of an edge router with that id.
 	edgeID string
@@ -49,6 +51,8 @@ type clientConn struct {
 	out       []byte
 	lastWrite time.Time
 	failed    bool
+
+	unacknowledged int // messages sent, other than probes
 }
 
 func (c *clientConn) init(conn net.Conn, o clientOptions) {
@@ -56,6 +60,14 @@ func (c *clientConn) init(conn net.Conn, o clientOptions) {
 		conn = tls.Client(conn, o.tls)
 	}
 	c.clientOptions, c.conn, c.changed.L = o, conn, &c.mu
+}
+
+func (c *clientConn) isWindowOpenLocked() bool { return c.window == 0 || c.unacknowledged < c.window }
+
+// acknowledgeLocked counts messages that the server has accepted.
+func (c *clientConn) acknowledgeLocked(n int) {
+	c.unacknowledged -= n
+	c.tally.accepted.Add(int64(n))
 }
 
 func (c *clientConn) flush() {

@@ -85,7 +85,7 @@ func (c *libraryClient) send(m message) {
 func (c *libraryClient) transfer(m *message) error {
 	if c.message == nil {
 		c.message = new(goamqp.Message)
-		if err := c.message.UnmarshalBinary(m.appendAMQP(nil)); err != nil {
+		if err := c.message.UnmarshalBinary(m.appendAMQP(nil, false)); err != nil {
 			return err
 		}
 	}

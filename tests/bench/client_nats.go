@@ -16,19 +16,25 @@ type natsClient struct {
 	subscriptions int
 	pendingPings  int
 	headers       []byte // scratch
+	// onAnswer is given each message without headers, which is an answer of JetStream. It is nil for Core NATS.
+	onAnswer func(body []byte) error
 }
 
 func newNATSClient(conn net.Conn, o clientOptions) (client, error) {
+	c := new(natsClient)
+	return c, c.connect(conn, o)
+}
+
+func (c *natsClient) connect(conn net.Conn, o clientOptions) error {
 	// The server sends INFO before the TLS handshake.
 	if _, err := bufio.NewReader(conn).ReadString('\n'); err != nil {
-		return nil, err
+		return err
 	}
-	c := &natsClient{}
 	c.init(conn, o)
 	c.out = []byte(`CONNECT {"verbose":false,"pedantic":false,"headers":true,"protocol":1}` + "\r\n")
 	go func() { c.fail(c.read()) }()
 	c.subscribe(nil)
-	return c, nil
+	return nil
 }
 
 // subscribe returns once the server has processed everything sent so far.
@@ -79,8 +85,8 @@ func (c *natsClient) read() error {
 		}
 		op, args, _ := bytes.Cut(bytes.TrimSpace(line), []byte(" "))
 		switch string(op) {
-		case "HMSG":
-			if err := c.deliver(r, strings.Fields(string(args))); err != nil {
+		case "HMSG", "MSG":
+			if err := c.deliver(r, strings.Fields(string(args)), op[0] == 'H'); err != nil {
 				return err
 			}
 		case "PING":
@@ -101,10 +107,10 @@ func (c *natsClient) read() error {
 	}
 }
 
-// deliver reads the payload of "HMSG subject sid [reply-to] header-size size".
-func (c *natsClient) deliver(r *bufio.Reader, args []string) error {
-	if len(args) < 4 {
-		return fmt.Errorf("malformed HMSG %q", args)
+// deliver reads the payload of "HMSG subject sid [reply-to] header-size size", or of "MSG subject sid size".
+func (c *natsClient) deliver(r *bufio.Reader, args []string, hasHeaders bool) error {
+	if len(args) < 3 || (!hasHeaders && c.onAnswer == nil) {
+		return fmt.Errorf("unexpected message %q", args)
 	}
 	size, err := strconv.ParseUint(args[len(args)-1], 10, 24)
 	if err != nil {
@@ -118,7 +124,11 @@ func (c *natsClient) deliver(r *bufio.Reader, args []string) error {
 	if len(args) == 5 {
 		replyTo = args[2]
 	}
-	c.onMessage(c, payload[:size], replyTo)
+	if hasHeaders {
+		c.onMessage(c, payload[:size], replyTo)
+	} else if err := c.onAnswer(payload[:size]); err != nil {
+		return err
+	}
 	_, err = r.Discard(len(payload))
 	return err
 }

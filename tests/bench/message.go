@@ -82,8 +82,8 @@ func (m *message) partitionKey() string {
 }
 
 // appendAMQP encodes the sections that a typical JMS client sends.
-func (m *message) appendAMQP(b []byte) []byte {
-	header := messaging.Header{Priority: messaging.DefaultPriority, HasPriority: true, TTL: messageTTL, HasTTL: true}
+func (m *message) appendAMQP(b []byte, durable bool) []byte {
+	header := messaging.Header{Durable: durable, Priority: messaging.DefaultPriority, HasPriority: true, TTL: messageTTL, HasTTL: true}
 	b = header.Append(b)
 
 	b, mark := encoding.BeginMap(encoding.AppendDescriptor(b, encoding.DescMessageAnnotations))

@@ -103,6 +103,9 @@ func (s *server) supports(w workload) bool {
 	if s.kind == floorServer {
 		return w.limit
 	}
+	if w.stored { // a release may not have the setting
+		return s.kind == natsServer || s.kind == rabbitMQServer || (s.kind == sluiceServer && !s.presettled && s.name != baselineName)
+	}
 	if w.library { // its go-amqp clients always use acknowledgements, and never SASL
 		return s.kind == natsServer || s.kind == dispatchServer || (s.kind == sluiceServer && !s.presettled)
 	}
@@ -145,6 +148,7 @@ type deployment struct {
 	topics          bool   // its configuration has a topic section, which only sluice knows
 	workQueue       bool   // its configuration has a work queue section, which only sluice knows
 	groups          bool   // that section has messageGroups
+	stored          bool   // its address is a stored queue, a quorum queue or a stream that is flushed for each write
 	largeFrames     bool   // its listeners for clients accept frames of 64 KiB
 	declared        int    // the number of subscriptions that its configuration declares
 	gomaxprocs      int    // 0 to inherit it
@@ -162,6 +166,10 @@ func (d *deployment) address(i int, multicast bool) (target, source string) {
 	switch {
 	case d.kind == rabbitMQServer && multicast:
 		return "/exchanges/amq.topic/" + name, "/topic/" + name
+	case d.kind == rabbitMQServer && d.stored:
+		return "/queues/" + storedQueue, "/queues/" + storedQueue
+	case d.stored:
+		return storedQueue, storedQueue
 	case d.kind == rabbitMQServer:
 		return "/queues/" + name, "/queue/" + name // the v1 form declares the queue
 	case d.kind == externalServer && multicast:
@@ -200,7 +208,7 @@ func (d *deployment) startNodes(ctx context.Context, parent string, top topology
 	if err != nil {
 		return err
 	}
-	n := node{topology: top, topics: d.topics, workQueue: d.workQueue, groups: d.groups, largeFrames: d.largeFrames, policy: d.policy, declared: d.declared, dir: d.dir, port: ports[0], meshPort: ports[1]}
+	n := node{topology: top, topics: d.topics, workQueue: d.workQueue, groups: d.groups, stored: d.stored, largeFrames: d.largeFrames, policy: d.policy, declared: d.declared, dir: d.dir, port: ports[0], meshPort: ports[1]}
 	if top == singleTLS {
 		if d.tls, err = writeCertificate(n.certFile(), n.keyFile()); err != nil {
 			return err
@@ -289,7 +297,8 @@ func (d *deployment) startNode(ctx context.Context, n node, args []string) error
 
 // startRabbitMQ starts a broker that shares nothing with an installed one.
 func (d *deployment) startRabbitMQ(ctx context.Context, n node, epmdPort int) error {
-	for name, text := range map[string]string{"rabbitmq.conf": n.rabbitMQConfig(), "plugins": "[].", "advanced.config": "[]."} {
+	files := map[string]string{"rabbitmq.conf": n.rabbitMQConfig(), "plugins": "[].", "advanced.config": "[].", definitionsFile: quorumQueue}
+	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(d.dir, name), []byte(text+"\n"), 0o600); err != nil {
 			return err
 		}

@@ -17,12 +17,27 @@ import (
 	"time"
 )
 
+// storedQueue is the address of the workloads whose messages are flushed to disk.
+const storedQueue = "stored"
+
+// quorumQueue declares that queue in RabbitMQ. A broker that loads definitions creates no user or virtual host of its own.
+const (
+	definitionsFile = "definitions.json"
+	quorumQueue     = `{
+  "vhosts": [{"name": "/"}],
+  "users": [{"name": "guest", "password": "guest", "tags": ""}],
+  "permissions": [{"user": "guest", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}],
+  "queues": [{"name": "` + storedQueue + `", "vhost": "/", "durable": true, "auto_delete": false, "arguments": {"x-queue-type": "quorum"}}]
+}`
+)
+
 // A node describes one server process. Settings that it does not cover keep the server's defaults.
 type node struct {
 	topology    topology
 	topics      bool
 	workQueue   bool
 	groups      bool
+	stored      bool
 	largeFrames bool
 	declared    int
 	policy      policy
@@ -81,6 +96,11 @@ func (n *node) routerConfig() string {
 		}
 		endpoints += entity("address", "prefix: bench"+filepath.Base(n.dir), setting)
 	}
+	router := []string{fmt.Sprint("id: R", n.port), "mode: " + mode, fmt.Sprint("workerThreads: ", runtime.NumCPU())}
+	if n.stored {
+		router = append(router, "spoolDirectory: "+n.dir)
+		endpoints += entity("address", "prefix: "+storedQueue, "workQueue: yes", "acceptWhen: stored")
+	}
 	endpoints += n.policy.config()
 	if n.topics {
 		endpoints += entity("address", "prefix: topic", "distribution: topic")
@@ -89,7 +109,7 @@ func (n *node) routerConfig() string {
 	for i := range n.declared {
 		declared.WriteString(entity("address", fmt.Sprintf("pattern: $share/s%d/topic/%[1]d", i)))
 	}
-	return entity("router", fmt.Sprint("id: R", n.port), "mode: "+mode, fmt.Sprint("workerThreads: ", runtime.NumCPU())) +
+	return entity("router", router...) +
 		entity("log", "module: DEFAULT", "enable: warning+") +
 		entity("address", "prefix: multicast", "distribution: multicast") + endpoints + declared.String()
 }
@@ -97,6 +117,8 @@ func (n *node) routerConfig() string {
 func (n *node) natsConfig() string {
 	config := fmt.Sprintf("listen: %q\n", n.addr())
 	switch {
+	case n.stored:
+		config += fmt.Sprintf("jetstream {store_dir: %q, sync_interval: always}\n", n.dir)
 	case n.topology == singleTLS:
 		config += fmt.Sprintf("tls {cert_file: %q, key_file: %q, timeout: 20}\n", n.certFile(), n.keyFile())
 	case n.topology == meshNode:
@@ -123,6 +145,9 @@ func (n *node) rabbitMQConfig() string {
 	if n.topology == singleTLS {
 		return common + fmt.Sprintf("listeners.tcp = none\nlisteners.ssl.1 = %s\nssl_options.certfile = %s\nssl_options.keyfile = %s",
 			n.addr(), n.certFile(), n.keyFile())
+	}
+	if n.stored {
+		return common + "listeners.tcp.1 = " + n.addr() + "\nload_definitions = " + filepath.Join(n.dir, definitionsFile)
 	}
 	return common + "listeners.tcp.1 = " + n.addr()
 }

@@ -112,6 +112,10 @@ func (t *traffic) dial(addr string, o clientOptions) (client, error) {
 	context.AfterFunc(t.ctx, func() { _ = conn.Close() })
 	d := t.deployment
 	o.tally, o.tls, o.presettled, o.rabbitMQ = &t.tally, d.tls, d.presettled, d.kind == rabbitMQServer
+	o.stored, o.window = t.stored, t.window
+	if d.kind == natsServer && t.stored {
+		return newJetStreamClient(conn, o)
+	}
 	if d.kind == natsServer {
 		return newNATSClient(conn, o)
 	}

@@ -38,6 +38,8 @@ type workload struct {
 	addresses          int     // with more than one, senders use anonymous links
 	pairs              bool    // each sender has its own address, and needs no anonymous link
 	workQueue          bool    // the addresses are work queues
+	stored             bool    // the server flushes each message to its disk before it acknowledges it
+	window             int     // the unacknowledged messages of each sender; 0 if only the server limits them
 	groups             int     // the messages take turns in this many message groups; 0 for none
 	prefetch           int     // the credit of each receiver; 0 for receiverCredit
 	library            bool    // the AMQP clients use go-amqp, and the listeners have the frame size of a new installation
@@ -81,6 +83,9 @@ func workloads(divide int) []workload {
 		{name: "100 message groups", workQueue: true, groups: 100, batch: 64},
 		{name: "100,000 message groups", workQueue: true, groups: 100_000, batch: 64},
 		{name: "100 message groups, two routers", workQueue: true, topology: twoNodes, groups: 100, batch: 64},
+		{name: "stored, one synchronous sender", stored: true, window: 1},
+		{name: "stored, 16 synchronous senders", stored: true, window: 1, senders: 16},
+		{name: "stored, pipelined", stored: true, window: 250, senders: 4, batch: 64},
 		{name: "link route", topology: linkRoute},
 		{name: "link route, batched", topology: linkRoute, batch: 64},
 		{name: "wildcard, 1 of 10", addresses: 100, batch: 64, subscriptions: subscriptions{wildcard: true, unmatched: 9}},
@@ -192,6 +197,9 @@ func (b *bench) measureWorkload(ctx context.Context, w workload, servers []serve
 			continue
 		}
 		d := &deployment{server: s, topics: w.usesTopics(), workQueue: w.workQueue, groups: w.groups > 0, largeFrames: w.library, gomaxprocs: w.procs, policy: w.policy}
+		if w.stored { // NATS is then JetStream, which has acknowledgements
+			d.stored, d.presettled = true, false
+		}
 		defer d.stop()
 		results[i].err = d.start(ctx, b.dir, w.topology, w.wan)
 		loads[i] = newTraffic(ctx, w, d)

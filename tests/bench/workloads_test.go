@@ -69,7 +69,7 @@ func TestDuplicateDoesNotHideLoss(t *testing.T) {
 
 func TestMessageHasAllSections(t *testing.T) {
 	sent := message{to: "a", replyTo: "b", size: 100, stamp: stamp{7, 8, 9}}
-	m, err := messaging.DecodeMessage(sent.appendAMQP(nil))
+	m, err := messaging.DecodeMessage(sent.appendAMQP(nil, false))
 	if err != nil {
 		t.Fatal(err)
 	}

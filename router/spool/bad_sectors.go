@@ -12,30 +12,32 @@ import (
 
 const badSectorPatience = int64(time.Minute)
 
-// A readFailure says since when, by clock.Now, the reads at an offset have failed. The zero value stands for none.
-type readFailure struct{ at, since int64 }
+// A readFailure is the first read of a file that has failed, and has not succeeded since. The zero value stands for none.
+type readFailure struct {
+	at    int64
+	since int64 // by clock.Now
+}
 
 // readAt reads records from the open file. It returns no error at the end of the file.
 func (s *segment) readAt(b []byte, at int64) (int, error) {
 	n, err := s.file.ReadAt(b, at)
-	if err == nil || err == io.EOF {
+	switch {
+	case err == nil, err == io.EOF:
 		if at == s.failure.at {
 			s.failure = readFailure{}
 		}
 		return n, nil
+	case s.failure.at == 0:
+		s.failure = readFailure{at, clock.Now()}
+	case clock.Now()-s.failure.since >= badSectorPatience && s.isWritable():
+		if n = s.readPageByPage(b, at); s.isWritable() { // the disk may have failed meanwhile
+			return n, nil
+		}
 	}
-	switch now := clock.Now(); {
-	case s.hasBadSectors:
-	case at != s.failure.at:
-		s.failure = readFailure{at, now}
-	case now-s.failure.since >= badSectorPatience:
-		s.hasBadSectors = s.writePage(s.written) == nil && s.flush() == nil
-	}
-	if !s.hasBadSectors {
-		return 0, err
-	}
-	return s.readPageByPage(b, at), nil
+	return 0, err
 }
+
+func (s *segment) isWritable() bool { return s.writePage(s.written) == nil && s.flush() == nil }
 
 func (s *segment) readPageByPage(b []byte, at int64) (n int) {
 	for n < len(b) {

@@ -316,6 +316,28 @@ func TestDamageCostsOnlyItsJobs(t *testing.T) {
 	}
 }
 
+// A file's bad sector does not make its other jobs count as damaged when the whole disk fails later.
+func TestOutageAfterABadSector(t *testing.T) {
+	disk, path := tenJobs(t)
+	j, _ := reopen(t, disk, DefaultLimit)
+	s, b := j.segments[0], make([]byte, 2*pageBytes)
+	disk.SetUnreadable(path, firstAt)
+	if err := s.open(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.readAt(b, firstAt); err == nil {
+		t.Error("a sector counts as bad at its first failure")
+	}
+	s.failure.since -= badSectorPatience
+	if _, err := s.readAt(b, firstAt); err != nil || !bytes.Equal(b[pageBytes:], disk.Files()[path][firstAt+pageBytes:][:pageBytes]) {
+		t.Errorf("the page behind a bad sector is not read: %v", err)
+	}
+	disk.Before(func(string) error { return errors.New("input/output error") })
+	if _, err := s.readAt(b, firstAt+pageBytes); err == nil {
+		t.Error("a disk that has failed as a whole is read as zeros")
+	}
+}
+
 // A torn write of one page must leave the other intact.
 func TestPagesAreWrittenInTurns(t *testing.T) {
 	disk, path := tenJobs(t)

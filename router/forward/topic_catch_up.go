@@ -125,6 +125,11 @@ func (x *isolation) missedBy(s *subscriber, isNewToEdges bool) uint64 {
 			}
 		}
 	}
+	for i := range x.kept {
+		if e := &x.kept[i]; !e.HasCopy() && slices.Contains(e.got, s) && e.topic.feeds(&s.spec) {
+			n--
+		}
+	}
 	return n
 }
 

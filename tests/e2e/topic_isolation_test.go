@@ -218,6 +218,22 @@ func TestIsolation_MessagesBeyondTheReserve(t *testing.T) {
 	})
 }
 
+// A local worker gets the messages at once, so its subscription needs no copy of them.
+func TestIsolation_DeliveredMessagesBeyondTheReserveAreNoLoss(t *testing.T) {
+	subscribe := func(s isolatedShop) { logNumbers(s.session(s.office), "$share/s/t/a", plainReceiver) }
+	onIsolatedShops(t, false, subscribe, func(s isolatedShop) {
+		s.shop.Inside().Shared.Table.Memory().SetLimit(32 << 20)
+		worker := logNumbers(s.session(s.shop), "$share/s/t/a", plainReceiver)
+		durable := s.sendNumbers(earlyMessage{to: "t/a", size: 60_000, durable: true}, 20)
+		s.reconnect()
+		s.wantOutcomes(durable, 20, 0)
+		if n := worker.count(); n != 20 {
+			s.t.Errorf("the worker has got %d messages, want 20", n)
+		}
+		s.wantLoss(0, "")
+	})
+}
+
 func (l *numberLog) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sluice/amqp"
+	"sluice/amqp/amqptest"
 	"sluice/amqp/messaging"
 	"sluice/router"
 	"sluice/router/control/config"
@@ -439,6 +440,23 @@ func TestStored_CommitNeedsNoWorker(t *testing.T) {
 			worker.want(t, "the worker", 0, 1, 2)
 		}))
 	}
+}
+
+func TestStored_OfflineRouterRemembersThatABrokerCoordinates(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		m := bubble.NewMesh(t, bubble.Options{LinkRoutes: []config.LinkRoute{{Prefix: "$coordinator", Direction: "in", ContainerID: "broker"}}}, "office")
+		edge := m.AddEdge(storedOptions(storedQueue), "depot")
+		line := edge.Join(m.Router("office"))
+		wait(11)
+		for _, state := range []string{"online", "offline"} {
+			a := amqptest.Sending("", 0, "")
+			a.Target = messaging.TargetField{Coordinator: new(messaging.Coordinator)}
+			if l := (&txnNetwork{near: edge, far: edge}).client().attach(a); l.reply.Target.Coordinator != nil {
+				t.Errorf("the router coordinates in place of the broker while it is %s", state)
+			}
+			line.Cut()
+		}
+	})(t)
 }
 
 // A planned stop is quick, hands nothing over, and repeats nothing that is done.

@@ -110,6 +110,9 @@ func (t *Table) route(c *Client, a Attach) bool {
 	case conn != nil:
 		t.begin(c, a, d, to, conn, text, pattern)
 	case t.Beyond != nil && !c.Router && t.Beyond.Ask(a.Endpoint.Conn(), text, d == In, func(up *transport.Conn, routed bool) {
+		if text == coordinator {
+			t.coordinator.beyond.Store(routed)
+		}
 		switch {
 		case up != nil && routed:
 			t.begin(c, a, d, destination{conn: up, router: "uplink"}, up, text, pattern)

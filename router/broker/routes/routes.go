@@ -57,8 +57,10 @@ type Beyond interface {
 }
 
 // PresumesRoute reports whether an edge router takes an address for a link route while its interior router cannot be asked. It would
-// otherwise stand in for a broker's coordinator. One that works offline goes by its own routes alone.
-func (t *Table) PresumesRoute(text string) bool { return text == coordinator && !t.WorksOffline.Load() }
+// otherwise stand in for a broker's coordinator. One that works offline goes by the last answer, if there has been any.
+func (t *Table) PresumesRoute(text string) bool {
+	return text == coordinator && (!t.WorksOffline.Load() || t.coordinator.beyond.Load())
+}
 
 // A destination is where a route leads: a connection of this router, or another router.
 type destination struct {
@@ -134,7 +136,8 @@ type Table struct {
 
 	coordinator struct { // what is known of routes for $coordinator (coordinator.go)
 		here, elsewhere atomic.Bool
-		announced       bool // guarded by mu
+		beyond          atomic.Bool // the last answer of Beyond
+		announced       bool        // guarded by mu
 	}
 
 	mu         lock.Mutex[Table] // guards the fields below

@@ -90,7 +90,7 @@ func run(ctx context.Context, out, progress io.Writer, o options) error {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, o.timeout, errors.New("it takes too long"))
 	defer cancel()
-	dir, err := os.MkdirTemp("", "sluice-bench-")
+	dir, err := os.MkdirTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "sluice-bench-") // /tmp may be in memory, where a flush costs nothing
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,8 @@ type network struct {
 
 	logins map[string]string // by the ID of an edge router, the port at which it connects, if that is not the usual one
 
+	restartedAt map[*bubble.Router]time.Time // when its successor has started
+
 	outages []*routeOutage
 	stalls  []*period
 }
@@ -71,7 +73,7 @@ func (m *mixed) startNetwork(options func(id string) bubble.Options) {
 			m.join(m.cables[i/2])
 		}
 	}
-	m.live = slices.Clone(m.routers)
+	m.live, m.restartedAt = slices.Clone(m.routers), map[*bubble.Router]time.Time{}
 	for _, r := range m.live {
 		m.suspendAddresses(r)
 	}
@@ -262,6 +264,7 @@ func (m *mixed) stopRouterAt(i int, how string, stop func(*bubble.Router)) {
 		var next *bubble.Router
 		m.unlocked(func() { next = old.Restart() })
 		m.logf("router %s starts again", old.ID)
+		m.restartedAt[old] = time.Now()
 		m.suspendAddresses(next)
 		for _, c := range m.conns {
 			if c.router == old {

@@ -144,8 +144,8 @@ func (c *crew) checkStored() {
 			continue
 		}
 		c.m.coverage["stored jobs"]++
-		if !slices.Contains(c.m.live, job.sender.conn.router) {
-			c.m.coverage["stored jobs whose router has restarted"]++
+		if at, ok := c.m.restartedAt[job.sender.conn.router]; ok && job.receivedAt.After(at) {
+			c.m.coverage["stored jobs delivered after a restart of their router"]++
 		}
 	}
 }

@@ -71,7 +71,7 @@ type rollout struct {
 	edges     []string
 	standby   map[string]bool // the edge routers with two uplinks
 	residents map[string]*resident
-	stored bool // the queues and their dead letters
+	stored    bool // the queues and their dead letters
 
 	groupRNG     *rand.Rand  // separate, so that the groups change no other draw of a seed
 	groupWorkers []*resident // of the queue with message groups

@@ -88,6 +88,7 @@ func testStoredJobsOfTheService(t *testing.T) {
 		eventually systemctl is-active sluice
 		sluice receive jobs --count 200 --timeout 90s >received
 		seq 200 | cmp - received
+		eventually fails compgen -G '/var/lib/sluice/sluice.spool/*.jobs'
 
 		cp unchanged.conf $conf
 		systemctl restart sluice`)

@@ -18,9 +18,9 @@ import { addressOf, number } from "./words.js";
 const COUNTERS = ["fromClients", "toClients", "fromBrokers", "toBrokers", ...OUTCOMES, "failedAttempts"];
 const BACKLOG = ["waiting", "unsettled"];
 const SUMMED = [...COUNTERS, ...BACKLOG, "senders", "receivers", "brokerSenders", "brokerReceivers", "stuckReceivers", "paused", "deadLetters",
-  "rateLimitedSenders", "storedJobs"];
+  "rateLimitedSenders"];
 const FLAGS = ["distribution", "dynamic", "linkRouted", "full"];
-const TRAFFIC = ["address", ...SUMMED, ...FLAGS, "workQueueSettings", "oldestJobSeconds", "storedBytes", "underWay",
+const TRAFFIC = ["address", ...SUMMED, ...FLAGS, "workQueueSettings", "oldestJobSeconds", "storedJobs", "storedBytes", "underWay",
   "lastFailure", "lastError", "lastFailureUser", "lastFailureContainer"];
 const CONNECTION = ["identity", "container", "role", "dir", "active", "bytesIn", "bytesOut"];
 /** An address is stuck when its backlog has not moved for this long. */

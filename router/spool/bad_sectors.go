@@ -30,7 +30,8 @@ func (s *segment) readAt(b []byte, at int64) (int, error) {
 	case s.failure.at == 0:
 		s.failure = readFailure{at, clock.Now()}
 	case clock.Now()-s.failure.since >= badSectorPatience && s.isWritable():
-		if n = s.readPageByPage(b, at); s.isWritable() { // the disk may have failed meanwhile
+		n = s.readPageByPage(b, at)
+		if s.isWritable() { // the disk may have failed meanwhile
 			return n, nil
 		}
 	}

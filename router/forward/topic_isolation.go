@@ -43,7 +43,8 @@ var notKeptOutcome = messaging.Rejected(amqp.Errorf(amqp.CondResourceLimitExceed
 
 // A Recollection is what a router knows of the durable subscriptions that existed before its start.
 type Recollection struct {
-	// Known is false for a router without a directory, which has to assume that each durable message has such a subscription.
+	// Known is false if the router has no directory, or has never reached the mesh. It then has to assume that each durable message has
+	// such a subscription.
 	Known   bool
 	Durable []subscription.Spec
 }

@@ -174,6 +174,30 @@ func TestIsolation_DirectoryRemembersDurableSubscriptions(t *testing.T) {
 	})
 }
 
+// An empty directory does not show that there is no durable subscription, so a router that has never reached the mesh accepts no
+// durable event. Once it has learnt that there is none, it does so after an offline start too.
+func TestIsolation_FirstStartKnowsNothing(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		m := bubble.NewMesh(t, topicOptions, "office")
+		s := isolatedShop{filterNet: &filterNet{Mesh: m, t: t}, office: m.Router("office")}
+		s.shop = m.AddEdge(withDirectory(topicOptions, t.TempDir()), "shop")
+		event := earlyMessage{to: "t/a", durable: true}
+		for range 2 {
+			wait(60)
+			s.wantOutcomes(s.sendNumbers(event, 2), 0, 0)
+			s.shop.Stop()
+			s.shop = s.shop.Restart()
+		}
+		line := s.shop.Join(s.office)
+		wait(11)
+		line.Cut()
+		s.shop.Stop()
+		s.shop = s.shop.Restart()
+		wait(60)
+		s.wantOutcomes(s.sendNumbers(event, 2), 2, 0)
+	})(t)
+}
+
 // The local subscriber has accepted the message, but the publisher must not hear that from a router that stops.
 func TestIsolation_StopAcceptsNothing(t *testing.T) {
 	onIsolatedShops(t, false, func(isolatedShop) {}, func(s isolatedShop) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -38,7 +37,7 @@ type File struct {
 	path    string
 	log     zerolog.Logger
 	written []string // sorted
-	isStale bool     // the file could not be read
+	isKnown bool     // the file exists, and can be read
 }
 
 // New returns the File of the router with this id, or nil if dir is empty.
@@ -49,25 +48,22 @@ func New(dir, routerID string, log zerolog.Logger) *File {
 	return &File{path: filepath.Join(dir, url.QueryEscape(routerID)+".subscriptions"), log: log}
 }
 
-// Read returns what the router knew before its start. If the file is unreadable, the router knows as little as one without a directory.
+// Read returns what the router knew before its start. Without a readable file, the router knows as little as one without a directory.
 func (f *File) Read() forward.Recollection {
 	if f == nil {
 		return forward.Recollection{}
 	}
-	data, err := files.Read(f.path, maxFileBytes)
-	if errors.Is(err, fs.ErrNotExist) {
-		return forward.Recollection{Known: true}
-	}
 	var durable []subscription.Spec
+	data, err := files.Read(f.path, maxFileBytes)
 	if err == nil {
 		f.written, durable, err = decode(data)
 	}
-	if err != nil {
-		f.isStale = true
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		f.log.Warn().Err(err).Str("file", f.path).
 			Msg("the list of durable subscriptions is unreadable, so durable events wait until the router has reached the mesh, which replaces the list")
 	}
-	return forward.Recollection{Known: err == nil, Durable: durable}
+	f.isKnown = err == nil
+	return forward.Recollection{Known: f.isKnown, Durable: durable}
 }
 
 func decode(data []byte) (names []string, specs []subscription.Spec, err error) {
@@ -117,8 +113,7 @@ func (f *File) Maintain(ctx context.Context, topics *forward.Topics) {
 		isIsolated := topics.IsIsolated()
 		err := f.write(topics.Roster.All(), isIsolated)
 		if err != nil && !hasFailed {
-			f.log.Warn().Err(err).Str("file", f.path).
-				Msg("the list of durable subscriptions cannot be written; if the router starts offline, it may accept events that they miss")
+			f.logFailedWrite(err)
 		}
 		hasFailed = err != nil
 		return !hasFailed && !isIsolated
@@ -141,13 +136,21 @@ func (f *File) Maintain(ctx context.Context, topics *forward.Topics) {
 	}
 }
 
+func (f *File) logFailedWrite(err error) {
+	event, consequence := f.log.Info(), "durable events wait until it has reached the mesh"
+	if f.isKnown {
+		event, consequence = f.log.Warn(), "it may accept events that newer subscriptions miss"
+	}
+	event.Err(err).Str("file", f.path).Msg("the list of durable subscriptions cannot be written; if the router starts offline, " + consequence)
+}
+
 func (f *File) write(all map[string]lasting.View, onlyAdds bool) error {
-	if onlyAdds && f.isStale { // a partial list would be believed
+	if onlyAdds && !f.isKnown { // a partial list would be believed
 		return nil
 	}
-	var names []string
+	names := []string{}
 	if onlyAdds {
-		names = slices.Clone(f.written)
+		names = append(names, f.written...)
 	}
 	for name, view := range all {
 		if spec, _ := subscription.Parse(name); holdsPublishers(view.Known) && !spec.IsOverflow() {
@@ -156,23 +159,17 @@ func (f *File) write(all map[string]lasting.View, onlyAdds bool) error {
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	if slices.Equal(names, f.written) && !f.isStale {
+	if slices.Equal(names, f.written) && f.isKnown {
 		return nil
 	}
 	if err := f.replace(names); err != nil {
 		return err
 	}
-	f.written, f.isStale = names, false
+	f.written, f.isKnown = names, true
 	return nil
 }
 
 func (f *File) replace(names []string) error {
-	if len(names) == 0 {
-		if err := os.Remove(f.path); !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		return nil
-	}
 	data, err := json.Marshal(content{version, names})
 	if err != nil {
 		return err

@@ -18,7 +18,7 @@ func TestOnlySubscriptionsThatHoldPublishersAreListed(t *testing.T) {
 		all[spec.Name()] = lasting.View{Known: status}
 	}
 	f := New(dir, "a/b", zerolog.Nop())
-	if err := f.write(all, true); err != nil {
+	if err := f.write(all, false); err != nil {
 		t.Fatal(err)
 	}
 	if err := f.write(nil, true); err != nil { // an isolated router forgets nothing
@@ -30,8 +30,19 @@ func TestOnlySubscriptionsThatHoldPublishersAreListed(t *testing.T) {
 	if err := f.write(nil, false); err != nil {
 		t.Fatal(err)
 	}
-	if left, _ := os.ReadDir(dir); len(left) != 0 {
-		t.Errorf("%v remains without any subscription", left)
+	if got := New(dir, "a/b", zerolog.Nop()).Read(); !got.Known || len(got.Durable) != 0 {
+		t.Errorf("without any subscription, the next run knows %+v", got)
+	}
+}
+
+func TestRouterThatHasNeverReachedTheMeshKnowsNothing(t *testing.T) {
+	f := New(t.TempDir(), "a", zerolog.Nop())
+	local := subscription.Spec{Share: "local", Address: "t/#"}
+	if err := f.write(map[string]lasting.View{local.Name(): {Known: lasting.Exists | lasting.Durable}}, true); err != nil {
+		t.Fatal(err)
+	}
+	if got := f.Read(); got.Known {
+		t.Errorf("the next run knows %+v", got)
 	}
 }
 

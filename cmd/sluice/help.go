@@ -14,7 +14,7 @@ func optionsCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "options",
 		Usage: "describe the connection, authentication and TLS options",
-		Description: "send, receive, tap, request, reply, bench, stat, trace, manage, reload and context have these options.\n" +
+		Description: "send, receive, tap, request, reply, bench, stat, trace, find, manage, reload and context have these options.\n" +
 			"\"sluice context\" saves their values under a name.\n\n" +
 			"Examples:\n" +
 			"   sluice stat --url amqp://router.example.com\n" +

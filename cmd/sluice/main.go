@@ -83,6 +83,7 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 			messagecmd.Bench(),
 			admincmd.Stat(),
 			messagecmd.Trace(),
+			messagecmd.Find(),
 			admincmd.Manage(),
 			meshcmd.Mesh(),
 			configcmd.Users(),

@@ -160,6 +160,7 @@ func (p Principal) checkTap(source string, hasPolicy bool) *amqp.Error {
 	case !hasPolicy && (r.ReadOnly != "" || !r.maySend(address.Management)):
 		return unauthorized("user %.128q may not tap: without a policy, only those who may change the router can; "+
 			"connect as a user who may, for example from the router's machine, or set allowTap in a policy", p.User)
+	case source == "": // each finding of a search is decided later
 	case isPattern && r.checkPattern(source, false) != nil:
 		return unauthorized("%q matches addresses that user %.128q may not receive from; use a narrower pattern, or extend the sources of the user's group", source, p.User)
 	case !isPattern && !r.mayReceive(source):

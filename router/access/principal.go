@@ -30,8 +30,8 @@ const (
 	ServeReceivers                  // the full name of an address whose messages come from the peer, a broker
 	ServeSubscription               // the full topic or valid pattern of a subscription whose messages go to the peer, a broker
 	ClaimEdge                       // the ID of the edge router that the peer claims to be
-	Tap                             // an address or a valid pattern
-	TapWithoutPolicy                // an address or a valid pattern, at a router that has no policy
+	Tap                             // an address or a valid pattern; empty for a search
+	TapWithoutPolicy                // as for Tap, at a router that has no policy
 	SendToSome                      // the full name of a topic or pattern; it errs towards allowing, so each message is decided too
 	Share                           // whether it may join a subscription that others use too, given the right to its topics
 	ChangeRouter

@@ -50,6 +50,9 @@ func (p Principal) confine(action Action, text string) (own, full string, err *a
 	case sendAnonymously, transact, useCapability, SetPhase, NameUser, RelayUser, ClaimEdge, SendToSome, Share:
 		return text, text, nil
 	case Tap, TapWithoutPolicy:
+		if text == "" {
+			return "", "", unauthorized("searches are %s; ask an operator", notForTenants)
+		}
 		return "", "", unauthorized("taps are %s; an operator can tap %q", notForTenants, p.Tenant+text)
 	default:
 		return "", "", unauthorized("the request is %s", notForTenants)

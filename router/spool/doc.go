@@ -17,7 +17,7 @@
 //	segment.go   one file; format.go has its encoding, and bad_sectors.go reads past what a disk has lost
 //	room.go      the shares of the disk
 //	disk.go      the file system
-//	status.go    the figures for operators
+//	status.go    the figures for operators; search.go looks for a job
 //
 // Everything about one queue belongs to its goroutine, except where a comment names a lock. No lock of the data plane is held while the
 // disk is used.

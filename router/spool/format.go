@@ -144,18 +144,31 @@ func decodeRecords(list []record, b []byte, at int64, salt uint32) []record {
 			return list
 		}
 		head, end := b[i:i+headBytes], i+int(size)-checksumBytes
-		body, topicLength, index := b[i+headBytes:end], le.Uint32(head[16:]), int(le.Uint16(head[12:]))
-		sum := crc32.Update(crc32.Checksum(body, castagnoli), castagnoli, head)
-		if sum != le.Uint32(b[end:]) || int64(topicLength) > int64(len(body)) || index >= maxRecords {
+		sum := crc32.Update(crc32.Checksum(b[i+headBytes:end], castagnoli), castagnoli, head)
+		r, ok := decodeRecord(b[:end], i, topic)
+		if !ok || sum != le.Uint32(b[end:]) {
 			return list
 		}
-		if topic != string(body[:topicLength]) {
-			topic = string(body[:topicLength])
-		}
-		list = append(list, record{
-			past: past{topic, le.Uint32(head[8:]), head[14], head[15], int64(le.Uint64(head[20:])), int64(le.Uint64(head[28:]))},
-			at:   at + int64(i), size: size, index: index, from: i + headBytes + len(topic), to: end,
-		})
+		r.at, topic = at+int64(i), r.topic
+		list = append(list, r)
 		i += int(size)
 	}
+}
+
+// decodeRecord decodes the record that begins at b[i], and whose message ends with b. It does not verify the checksum. The result
+// shares the memory of lastTopic if it has that topic.
+func decodeRecord(b []byte, i int, lastTopic string) (r record, ok bool) {
+	head, body := b[i:i+headBytes], b[i+headBytes:]
+	topicLength, index := le.Uint32(head[16:]), int(le.Uint16(head[12:]))
+	if int64(topicLength) > int64(len(body)) || index >= maxRecords {
+		return r, false
+	}
+	topic := lastTopic
+	if topic != string(body[:topicLength]) {
+		topic = string(body[:topicLength])
+	}
+	return record{
+		past: past{topic, le.Uint32(head[8:]), head[14], head[15], int64(le.Uint64(head[20:])), int64(le.Uint64(head[28:]))},
+		size: int64(le.Uint32(head[4:])), index: index, from: i + headBytes + len(topic), to: len(b),
+	}, true
 }

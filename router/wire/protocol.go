@@ -45,6 +45,9 @@ func protocolOf(open *frames.Open) uint32 {
 // TakesOverflow reports whether an interior router makes the jobs of the subscriptions that its edge router has no room to learn.
 func TakesOverflow(open *frames.Open) bool { return protocolOf(open) >= 2 }
 
+// Searches reports whether a router takes part in "sluice find".
+func Searches(open *frames.Open) bool { return protocolOf(open) >= 2 }
+
 // CheckRelease returns the error with which to refuse a sluice router that is older than the previous release, and nil for any
 // other peer. Both operators read the error, so it names both routers; self is the ID of this one.
 func CheckRelease(open *frames.Open, self string) *amqp.Error {

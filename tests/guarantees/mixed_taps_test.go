@@ -12,7 +12,7 @@ import (
 	"sluice/amqp/messaging"
 )
 
-// Beside all other traffic, taps come, go and stall. Every other rule must hold as without them.
+// Beside all other traffic, taps and searches come, go and stall. Every other rule must hold as without them.
 type taps struct {
 	rng  *rand.Rand // nil in runs without them
 	open []*link
@@ -33,8 +33,12 @@ func (m *mixed) tapsComeAndGo() {
 	}
 	at, rate, credit := pick(ts.rng, m.live), pick(ts.rng, []int{5, 1000}), pick(ts.rng, []int{0, 10, 1 << 20})
 	a := amqptest.Receiving(fmt.Sprint("tap", len(m.conns)), 0, "_local/$sluice.1/tap")
-	a.Properties, _ = encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("sluice.tap"), Value: fmt.Sprintf(`{"address": "#", "rate": %d}`, rate)}})
-	m.logf("%s starts at %s with rate %d and credit %d", a.Name, at.ID, rate, credit)
+	request := fmt.Sprintf(`{"address": "#", "rate": %d}`, rate)
+	if len(m.conns)%2 == 0 { // a search reads every message that waits
+		request = `{"find": "1"}`
+	}
+	a.Properties, _ = encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("sluice.tap"), Value: request}})
+	m.logf("%s starts at %s with %s and credit %d", a.Name, at.ID, request, credit)
 	l := m.attach(site{router: at}, a)
 	l.onBytes = func(_ delivery, payload []byte) { m.checkTapRecord(payload) }
 	l.onChange = func() {

@@ -55,6 +55,11 @@ func newReporter(c *cli.Context, verb string) *reporter {
 	}
 }
 
+// note prints a line on stderr.
+func (r *reporter) note(format string, args ...any) {
+	_, _ = fmt.Fprintln(r.stderr, render.Line(fmt.Sprintf(format, args...))) // there is nowhere else to report to
+}
+
 // objects tells whether a program reads what is printed.
 func (r *reporter) objects() bool { return r.format == "json" || r.format == "yaml" }
 

@@ -14,6 +14,7 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 	"github.com/urfave/cli/v2"
 
+	"sluice/amqp"
 	"sluice/cmd/internal/client"
 	"sluice/cmd/internal/command"
 	"sluice/router/address"
@@ -80,7 +81,7 @@ func tap(c *cli.Context) error {
 	opts.Inbox = &client.Inbox{MaxMessageSize: maxTapRecord}
 	var receiver *goamqp.Receiver
 	k, err := newConnector(c, opts, func(ctx context.Context, conn *goamqp.Conn) (err error) {
-		receiver, err = attachTap(ctx, conn, opts.Inbox, map[string]any{"address": source, "rate": rate, "wait_ms": wait.Milliseconds()})
+		receiver, err = attachTap(ctx, conn, opts.Inbox, tapFeature, map[string]any{"address": source, "rate": rate, "wait_ms": wait.Milliseconds()})
 		return err
 	})
 	if err != nil {
@@ -133,10 +134,18 @@ func (p *tapPrinter) printAll(ctx context.Context, inbox *client.Inbox, receiver
 	return err
 }
 
-// attachTap attaches the link that requests a tap. A router that supports taps offers tapCapability in its attach even if it
-// then refuses the tap, so a missing capability means another server, such as Qpid Dispatch.
-func attachTap(ctx context.Context, conn *goamqp.Conn, inbox *client.Inbox, request map[string]any) (*goamqp.Receiver, error) {
-	unsupported := command.Messagesf("the server does not support taps; connect to a sluice router")
+// A feature is what a router can be asked for on the link of a tap.
+type feature struct {
+	capability amqp.Symbol
+	missing    string // the error if the server lacks it
+}
+
+var tapFeature = feature{tapCapability, "the server does not support taps; connect to a sluice router"}
+
+// attachTap attaches the link that requests a tap or a search. A router that supports the feature offers its capability in its
+// attach even if it then refuses the request, so a missing capability means another server, such as Qpid Dispatch.
+func attachTap(ctx context.Context, conn *goamqp.Conn, inbox *client.Inbox, f feature, request map[string]any) (*goamqp.Receiver, error) {
+	unsupported := command.Messagesf("%s", f.missing)
 	if command.BrokerOf(conn) != "" { // a broker would create a queue named after the source
 		return nil, unsupported
 	}
@@ -148,7 +157,7 @@ func attachTap(ctx context.Context, conn *goamqp.Conn, inbox *client.Inbox, requ
 	receiver, err := session.NewReceiver(ctx, tapSource, &goamqp.ReceiverOptions{
 		Credit: tapCredit, Properties: map[string]any{tapCapability: string(text)}, RequestedSenderSettleMode: goamqp.SenderSettleModeSettled.Ptr(),
 	})
-	if a := inbox.Attach(); a != nil && !slices.Contains(a.OfferedCapabilities, tapCapability) {
+	if a := inbox.Attach(); a != nil && !slices.Contains(a.OfferedCapabilities, f.capability) {
 		return nil, unsupported
 	}
 	if err != nil {

@@ -104,10 +104,6 @@ func (p *tapPrinter) print(m *goamqp.Message) error {
 	return nil
 }
 
-func (p *tapPrinter) note(format string, args ...any) {
-	_, _ = fmt.Fprintln(p.stderr, render.Line(fmt.Sprintf(format, args...))) // there is nowhere else to report to
-}
-
 func (p *tapPrinter) printStatuses(list []tapStatus) error {
 	var tapped []string
 	for _, s := range list {

@@ -10,7 +10,7 @@ type linkTable map[transport.Link]*linkState
 
 // A linkState counts the pending messages of one link in all queues.
 type linkState struct {
-	messages map[links.WaitReason]int
+	messages map[*Queue]int
 	after    func() // called when the link has no pending messages left (AfterLast)
 }
 
@@ -25,8 +25,12 @@ func ReasonOf(conn *transport.Conn, l transport.Link) (reason links.WaitReason) 
 	if state == nil {
 		return ""
 	}
-	for other, n := range state.messages {
-		if most := state.messages[reason]; n > most || (n == most && other < reason) {
+	byReason := make(map[links.WaitReason]int)
+	for q, n := range state.messages {
+		byReason[q.Reason] += n
+	}
+	for other, n := range byReason {
+		if most := byReason[reason]; n > most || (n == most && other < reason) {
 			reason = other
 		}
 	}
@@ -48,26 +52,45 @@ func Count(r *links.Receiver) (n int) {
 // function. Holds(r) must be true.
 func AfterLast(r *links.Receiver, f func()) { tableOf(r.Conn())[r].after = f }
 
+// Search offers the pending messages of a connection to s.
+func Search(conn *transport.Conn, s *links.Search) {
+	queues := make(map[*Queue]bool)
+	for _, state := range tableOf(conn) {
+		for q := range state.messages {
+			queues[q] = true
+		}
+	}
+	for q := range queues {
+		place := links.Sighting{Stage: links.StageWaiting, To: q.Address}
+		for entries := range q.entries.Levels() {
+			for _, e := range entries {
+				s.Remaining(e.d, place)
+				place.Ahead += e.d.Remaining()
+			}
+		}
+	}
+}
+
 // hold counts n more pending messages of r.
-func hold(r *links.Receiver, reason links.WaitReason, n int) {
+func hold(r *links.Receiver, q *Queue, n int) {
 	table := tableOf(r.Conn())
 	if table == nil {
 		table = make(linkTable)
 		r.Conn().Unrouted = table
 	}
 	if table[r] == nil {
-		table[r] = &linkState{messages: make(map[links.WaitReason]int)}
+		table[r] = &linkState{messages: make(map[*Queue]int)}
 	}
-	table[r].messages[reason] += n
+	table[r].messages[q] += n
 }
 
 // release undoes hold. It is called after the messages have been passed on, perhaps to another queue.
-func release(r *links.Receiver, reason links.WaitReason, n int) {
+func release(r *links.Receiver, q *Queue, n int) {
 	table := tableOf(r.Conn())
 	state := table[r]
-	state.messages[reason] -= n
-	if state.messages[reason] == 0 {
-		delete(state.messages, reason)
+	state.messages[q] -= n
+	if state.messages[q] == 0 {
+		delete(state.messages, q)
 	}
 	if len(state.messages) > 0 {
 		return

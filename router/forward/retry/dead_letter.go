@@ -17,6 +17,17 @@ const (
 	annotationError    = "x-opt-sluice.failed-error"
 )
 
+// IsDeadLetter reports whether the message that begins with head has the annotations of a dead letter.
+func IsDeadLetter(head []byte) bool {
+	envelope, _ := messaging.Scan(head, messaging.SectionMessageAnnotations) // an error behind the annotations does not matter
+	section := encoding.NewDecoder(envelope.MessageAnnotations.Of(head))
+	if _, err := section.Descriptor(); err != nil {
+		return false
+	}
+	_, found := encoding.Lookup(section.Rest(), annotationReason)
+	return found
+}
+
 // keepAnnotations remembers a worker's outcome for the job's dead letter, if it is modified and has annotations of the
 // worker's own. Annotations beyond maxKeptOutcome are left out.
 func (t *Record) keepAnnotations(outcome messaging.DeliveryState) {

@@ -5,12 +5,14 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
 	"sluice/router/control/policy"
+	"sluice/router/peer/find"
 	"sluice/router/peer/tap"
 )
 
 func (s *Server) newTaps() *tap.Taps {
 	return &tap.Taps{
 		Identity: s.shared.Identity, Start: s.Tasks.Go, Decide: s.decideTap, Routers: s.routerIDs, LinkRouted: s.linkRouted,
+		Finder: find.NewRouter(s.shared.Identity.ID, s.shared.Table, s.state.Spool, s.searchedConnections), Absent: s.absentRouters, CutOff: s.isCutOff,
 		HasPolicy: func() bool { return s.Policy.Rules().Enabled() },
 		Audit:     s.logs.Logger(logging.Policy), RefusalLines: s.logs.Throttle(logging.Policy, "tap refused"),
 	}

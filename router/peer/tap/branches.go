@@ -12,6 +12,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/wire"
 )
 
 const (
@@ -40,8 +41,12 @@ type branch struct {
 	edge     bool
 	link     *branchLink // nil while there is none
 	asked    int64       // clock.Now
+	heard    int64       // when its last record has arrived; 0 before the first
 	retryAt  int64
 	statuses map[string]status // of it and the routers behind it
+
+	isDone      bool // it has finished its search
+	isDuplicate bool // it has the tap from another router
 }
 
 // A branchLink is written under the lock of its connection, and read by the goroutine of the tap.
@@ -87,13 +92,16 @@ func (b *branch) attach(p *Peer, q request, now int64) {
 	switch q.Address, inside = inTenant(q.Address, b.tenant); {
 	case slices.Contains(q.Path, b.id):
 		return
+	case q.isSearch() && !wire.Searches(b.conn.Remote()):
+		b.set(unsupported, "it does not run sluice 0.10 or later")
+		return
 	case !p.Connection.Peer().Active():
 		b.retryAt = now
 		return
 	case !isSluice(b.conn):
 		b.set(unsupported, "it is not a sluice router")
 		return
-	case !inside:
+	case !inside && !q.isSearch():
 		b.set(refused, "it belongs to a tenant, and has only addresses that begin with "+b.tenant)
 		return
 	}
@@ -145,6 +153,7 @@ func (bs *branches) receive(now int64) []record {
 		}
 		why := b.link.ended.Load()
 		for _, m := range b.take() {
+			b.heard = now
 			bs.read(b, recordText(m.Bytes), &in)
 		}
 		if why != nil {
@@ -179,6 +188,10 @@ func (bs *branches) read(b *branch, text string, in *batch) {
 		t.changed = true
 	}
 	switch m := r.Message; {
+	case t.search != nil:
+		b.isDone = b.isDone || r.Done
+		t.search.relay(r.Found)
+		return
 	case full:
 		return
 	case m != nil && t.matches(m.Address) && tappable(address.Parse(m.Address, address.Identity{})):
@@ -220,8 +233,9 @@ func (b *branch) ended(why *transport.CloseCause, now int64) {
 	b.detach()
 	b.statuses = nil
 	b.retryAt = now + int64(retryDuplicate)
+	b.isDuplicate = why.Err != nil && why.Err.Condition == errDuplicate.Condition
 	switch err := why.Err; {
-	case err == nil || !why.Remote || err.Condition == errDuplicate.Condition || err.Condition == amqp.CondConnectionForced:
+	case err == nil || !why.Remote || b.isDuplicate || err.Condition == amqp.CondConnectionForced:
 	default:
 		b.note(status{Router: b.id, State: refused, Reason: err.Description})
 		b.retryAt = now + int64(retryRefused)
@@ -252,7 +266,7 @@ func (bs *branches) statuses(now int64) map[string]status {
 			add(status{Router: b.id, State: unreachable, Reason: "it does not answer"})
 		}
 	}
-	if t.peer.Kind != Interior && now-bs.began >= int64(answerTimeout) {
+	if t.peer.Kind != Interior && t.search == nil && now-bs.began >= int64(answerTimeout) {
 		for _, id := range t.Routers() {
 			add(status{Router: id, State: unreachable, Reason: "no router that passes taps on is connected to it"})
 		}

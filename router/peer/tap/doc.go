@@ -11,11 +11,15 @@
 // report only where it went, and the client's router joins the reports. The message path only takes a token and hands over
 // a links.Observation. All else is done by one goroutine for each tap, which drops and counts the excess.
 //
+// A request with a message-id instead of an address is a search ("sluice find"). It uses the same tree and the same rights, but observes
+// no messages. Each router searches itself once (package find), and says that it is done when its branches are done too.
+//
 //	request.go   what a link asks for, and which addresses that may be
 //	access.go    who may tap
 //	taps.go      the taps of a router, and its connections to others
 //	observe.go   the message path
 //	tap.go       one tap at one router
+//	search.go    one search at one router
 //	memory.go    who is charged for it
 //	branches.go  its links to the next routers
 //	join.go      reports become one record for each message

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/router/peer/find"
 )
 
 const (
@@ -18,6 +19,10 @@ type record struct {
 	Report  *report  `json:"report,omitempty"`  // between routers only
 	Skipped uint64   `json:"skipped,omitempty"` // since the last such record
 	Routers []status `json:"routers,omitempty"` // the statuses that have changed
+
+	// These belong to a search, whose routers also send empty records to show that they are still at work.
+	Found *find.Finding `json:"found,omitempty"`
+	Done  bool          `json:"done,omitempty"` // no further record follows
 
 	size int64 // size in bytes as received; 0 for a record that this router has made
 }
@@ -66,6 +71,8 @@ type status struct {
 	Reason string `json:"reason,omitempty"`
 	// LinkRoutes says that the address may be link-routed, and those messages are not shown.
 	LinkRoutes bool `json:"link_routes,omitempty"`
+	// CutOff says that a searched router has no connection to the rest of its mesh, whose routers it may not even know.
+	CutOff bool `json:"cut_off,omitempty"`
 }
 
 // The states of a router.
@@ -75,10 +82,15 @@ const (
 	unsupported = "unsupported"
 	unreachable = "unreachable"
 	lost        = "lost" // it had another state, and has none now
+
+	// In a search, these take the place of tapped.
+	searching  = "searching"
+	searched   = "searched"
+	incomplete = "incomplete" // its findings are true, but there may be more
 )
 
 // rank decides between branches that report different states for the same router: the highest rank wins.
-var rank = map[string]int{tapped: 4, refused: 3, unsupported: 2, unreachable: 1}
+var rank = map[string]int{searched: 6, incomplete: 5, searching: 4, tapped: 4, refused: 3, unsupported: 2, unreachable: 1}
 
 func marshal(v any) []byte {
 	b, _ := json.Marshal(v) // the types of this package always encode
@@ -119,6 +131,12 @@ func (r *record) confine(edge, tenant string) {
 	if m := r.Message; m != nil {
 		m.Address = tenant + m.Address
 		m.Sender.Router = edge
+	}
+	if f := r.Found; f != nil {
+		f.Router, f.Address = edge, tenant+f.Address
+		if f.Topic != "" {
+			f.Topic = tenant + f.Topic
+		}
 	}
 	for i := range r.Routers {
 		r.Routers[i].Router = edge

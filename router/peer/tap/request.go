@@ -38,6 +38,7 @@ type request struct {
 	Address string `json:"address"` // or a pattern, as for subscriptions
 	Rate    int    `json:"rate,omitempty"`
 	WaitMS  int64  `json:"wait_ms,omitempty"` // for an outcome
+	Find    string `json:"find,omitempty"`    // the message-id of a search, which has no Address
 
 	// Between routers only.
 	Nonce   string   `json:"nonce,omitempty"`
@@ -69,7 +70,7 @@ func parseRequest(properties []byte, from Kind, container string) (q request, _ 
 		q.Path = nil
 		q.Callers = nil
 	case len(q.Path) == 0 || len(q.Callers) == 0:
-		return request{Address: q.Address}, invalid("the request of a router must name its path and its client")
+		return request{Address: q.Address, Find: q.Find}, invalid("the request of a router must name its path and its client")
 	case from == Edge:
 		q.Path = []string{container}
 		q.Callers = q.Callers[:1]
@@ -81,7 +82,27 @@ func parseRequest(properties []byte, from Kind, container string) (q request, _ 
 	case q.WaitMS < 1 || q.WaitMS > maxWait.Milliseconds():
 		return q, invalid("a tap can wait for an outcome from 1 ms to %v, but not %d ms", maxWait, q.WaitMS)
 	}
+	if q.isSearch() {
+		return q, q.checkSearch()
+	}
 	return q, q.checkAddress()
+}
+
+func (q *request) isSearch() bool { return q.Find != "" }
+
+func (q *request) checkSearch() *amqp.Error {
+	if q.Address != "" || len(q.Find) > maxAddress {
+		return invalid("a search needs a message ID of at most %d bytes, and no address", maxAddress)
+	}
+	return nil
+}
+
+// noun is what the log and errors call the request.
+func (q *request) noun() string {
+	if q.isSearch() {
+		return "search"
+	}
+	return "tap"
 }
 
 func (q *request) checkAddress() *amqp.Error {

@@ -54,6 +54,7 @@ type tap struct {
 	branches branches
 	pending  []*observed
 	joiner   *joiner // nil unless the peer is the client
+	search   *search // nil unless the request is a search
 
 	allowance float64 // messages that may be passed on, from all routers together
 	fraction  float64 // of a token
@@ -83,7 +84,9 @@ func (t *tap) open(a *frames.Attach) (refusal *amqp.Error) {
 	if refusal = cmp.Or(refusal, t.checkOrigin(a.Source)); refusal != nil {
 		return refusal
 	}
-	if p.Kind == Client {
+	if t.isSearch() {
+		t.search = &search{tap: t, outcome: make(chan outcome, 1)}
+	} else if p.Kind == Client {
 		t.joiner = &joiner{tap: t, byID: map[uint64]*joined{}}
 	}
 	t.id, t.matches = t.request.id(), t.matcher()
@@ -96,12 +99,18 @@ func (t *tap) open(a *frames.Attach) (refusal *amqp.Error) {
 }
 
 func (t *tap) run(ctx context.Context) {
+	step := t.step
+	if t.search != nil {
+		scanning, stop := context.WithCancel(ctx)
+		defer stop()
+		step = func(review bool) *amqp.Error { return t.search.step(scanning, review) }
+	}
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
 	var why *amqp.Error
 	defer func() { t.close(why) }()
 	for n := 0; ; n++ {
-		if why = t.step(n%reviewTicks == 0); why != nil {
+		if why = step(n%reviewTicks == 0); why != nil {
 			return
 		}
 		select {
@@ -153,7 +162,7 @@ func (t *tap) authorize() (refusal *amqp.Error) {
 		var c Caller
 		do(t.conn, func() { c, refusal = t.authorizePeer(t.peer, t.Address) })
 		if refusal == nil && !reflect.DeepEqual(c, t.Callers[len(t.Callers)-1]) { // other routers have the old description
-			refusal = denied("the rights of user %.128q have changed; start the tap again", c.User)
+			refusal = denied("the rights of user %.128q have changed; start the %s again", c.User, t.noun())
 		}
 		if refusal != nil {
 			return refusal
@@ -168,7 +177,7 @@ func (t *tap) authorize() (refusal *amqp.Error) {
 	case s == t.own:
 		return nil
 	case refusal == nil:
-		t.audit(t.Audit.Info()).Msg("tap started")
+		t.audit(t.Audit.Info()).Msg(t.noun() + " started")
 	case t.own.State == tapped:
 		t.logEnd(refusal)
 	default:
@@ -290,6 +299,9 @@ func (t *tap) sendStatuses(now int64) {
 	}
 	all := t.branches.statuses(now)
 	all[t.own.Router] = t.own
+	if t.search != nil {
+		t.search.completeStatuses(all)
+	}
 	for id := range t.told {
 		if _, known := all[id]; !known {
 			all[id] = status{Router: id, State: lost, Reason: "the connection to it was lost"}
@@ -350,10 +362,14 @@ func (t *tap) close(why *amqp.Error) {
 	}
 }
 
-// audit adds the tapped address and the caller to a log line. An edge router can name any user, so its own login is added
+// audit adds the tapped address, or the message-id of a search, and the caller to a log line. An edge router can name any user, so its own login is added
 // too.
 func (t *tap) audit(e *zerolog.Event) *zerolog.Event {
-	e.Str("address", t.Address[:min(len(t.Address), maxAddress)])
+	if t.isSearch() {
+		e.Str("message_id", t.Find[:min(len(t.Find), maxAddress)])
+	} else {
+		e.Str("address", t.Address[:min(len(t.Address), maxAddress)])
+	}
 	if len(t.Callers) == 0 {
 		return e.Str("user", t.peer.UserName())
 	}
@@ -366,7 +382,7 @@ func (t *tap) audit(e *zerolog.Event) *zerolog.Event {
 
 func (t *tap) logRefusal(why *amqp.Error) {
 	log := t.Audit.Sample(t.RefusalLines)
-	t.audit(log.Info()).Msg("tap refused: " + why.Description)
+	t.audit(log.Info()).Msg(t.noun() + " refused: " + why.Description)
 }
 
 func (t *tap) logEnd(why *amqp.Error) {
@@ -374,5 +390,5 @@ func (t *tap) logEnd(why *amqp.Error) {
 	if why != nil {
 		e.Str("because", why.Description)
 	}
-	e.Msg("tap ended")
+	e.Msg(t.noun() + " ended")
 }

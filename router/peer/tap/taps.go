@@ -16,6 +16,8 @@ import (
 	"sluice/router/address"
 	"sluice/router/base/lock"
 	"sluice/router/peer/admission"
+	"sluice/router/peer/find"
+	"sluice/router/wire"
 	"sluice/router/wire/qd"
 )
 
@@ -33,6 +35,12 @@ type Taps struct {
 	Routers func() []string
 	// LinkRouted reports whether links to an address, or to one that a pattern matches, may be routed to a broker.
 	LinkRouted func(text string, pattern bool) bool
+	// Finder searches this router.
+	Finder *find.Router
+	// Absent returns the routers that may have messages, but are not connected to the mesh now. CutOff reports whether this router is
+	// such a router itself.
+	Absent func() []string
+	CutOff func() bool
 	// Start runs f in a goroutine. It returns false if the router is shutting down.
 	Start func(f func(context.Context)) bool
 	// Audit gets a line when a tap starts or ends, and RefusalLines limits the lines about refusals.
@@ -104,7 +112,7 @@ func (p *Peer) Attach(e *transport.Endpoint, a *frames.Attach) {
 	})
 	reply := qd.Reply(a)
 	reply.SenderSettleMode = a.SenderSettleMode
-	reply.OfferedCapabilities = []amqp.Symbol{Capability}
+	reply.OfferedCapabilities = []amqp.Symbol{Capability, wire.CapFind}
 	refusal := t.open(a)
 	p.accepting = true
 	e.Accept(t.out, reply)
@@ -133,7 +141,7 @@ func (ts *Taps) add(t *tap) *amqp.Error {
 		return errDuplicate
 	}
 	if len(ts.list) >= links.MaxTaps {
-		return amqp.Errorf(amqp.CondResourceLimitExceeded, "the router has %d taps, which is the limit; end one of them, whose users are in the log", links.MaxTaps)
+		return amqp.Errorf(amqp.CondResourceLimitExceeded, "the router has %d taps and searches, which is the limit; end one of them, whose users are in the log", links.MaxTaps)
 	}
 	ts.publish(append(slices.Clone(ts.list), t))
 	return nil
@@ -147,10 +155,11 @@ func (ts *Taps) remove(t *tap) {
 
 func (ts *Taps) publish(list active) {
 	ts.list = list
-	if len(list) == 0 {
+	observers := slices.DeleteFunc(slices.Clone(list), (*tap).isSearch)
+	if len(observers) == 0 {
 		ts.Switch.Store(nil)
 	} else {
-		ts.Switch.Store(new(links.Tapper(list)))
+		ts.Switch.Store(new(links.Tapper(observers)))
 	}
 }
 

@@ -29,9 +29,10 @@ import trace from "./views/trace.js";
 import users from "./views/users.js";
 import certificates from "./views/certificates.js";
 import tap from "./views/tap.js";
+import find from "./views/find.js";
 import refusals from "./views/refusals.js";
 
-const views = { problems, addresses, subscriptions, trace, tap, mesh, router, connections, connection, links, refusals, rules, linkroutes, autolinks, users, permissions, certificates, log, guide };
+const views = { problems, addresses, subscriptions, trace, tap, find, mesh, router, connections, connection, links, refusals, rules, linkroutes, autolinks, users, permissions, certificates, log, guide };
 const main = document.getElementById("main"), state = document.getElementById("state"), who = document.getElementById("who"), ask = document.getElementById("ask");
 const sleep = (seconds) => new Promise((resolve) => { setTimeout(resolve, 1000 * seconds); });
 

@@ -6,7 +6,7 @@ import { many } from "./words.js";
 /** @typedef {Record<string, {title: string, parent?: string}>} Views By the name in their URL. */
 
 const GROUPS = {
-  Messages: ["addresses", "subscriptions", "trace", "tap"],
+  Messages: ["addresses", "subscriptions", "trace", "tap", "find"],
   Network: ["mesh", "connections", "links", "refusals"],
   System: ["rules", "log", "guide"],
 };

@@ -13,6 +13,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/deploy"
 	"sluice/tests/harness"
@@ -156,9 +157,9 @@ func TestLinksThatLeadNowhere(t *testing.T) {
 // Clients choose the names of containers, links and addresses, and what they send. No view takes any of that for a part of the page.
 func TestNamesAreText(t *testing.T) {
 	const name = `<img src=x onerror="document.body.id='run'"><script>document.body.id='run'</script>`
-	r := harness.Start(t, strings.Replace(harness.Loopback, "id: test", "id: test\n stuckDeliverySeconds: 1", 1))
+	r := harness.Start(t, strings.Replace(harness.Loopback, "id: test", "id: test\n stuckDeliverySeconds: 1", 1)+receiveSections)
 	c := rig.Dial(t, r.Addr(), raw.Options{Container: name})
-	rig.Receiver(t, c.MustSession(), name, raw.ReceiverOptions{Name: name, Manual: true}).AddCredit(1) // no more: the second message is for the page
+	rig.Receiver(t, c.MustSession(), name, raw.ReceiverOptions{Name: name, Manual: true}).AddCredit(1)
 	out := rig.Sender(t, c.MustSession(), name, raw.SenderOptions{Name: name + "2"})
 	rig.Must(t, out.Send(raw.Numbered(nil, 100, 0), false))
 	b := browser.Open(t, page(r))
@@ -170,20 +171,23 @@ func TestNamesAreText(t *testing.T) {
 			t.Errorf("%s: a name has become a part of the page", view)
 		}
 	}
+	jobs := rig.Sender(t, rig.Session(t, r.Addr()), "jobs", raw.SenderOptions{})
+	openView(b, "addresses/jobs")
 	b.Click("Receive here")
 	b.WaitFor("This page is a receiver now.")
-	message, err := (&messaging.Message{Body: name}).Append(nil)
+	message, err := (&messaging.Message{ApplicationProperties: encoding.Map{{Key: name, Value: name}}, Body: name}).Append(nil)
 	rig.Must(t, err)
-	rig.Must(t, rig.Sender(t, rig.Session(t, r.Addr()), name, raw.SenderOptions{}).Send(message, true))
+	rig.Must(t, jobs.Send(message, true))
 	if find := "document.querySelector('.held pre')?.textContent ?? ''"; !harness.Eventually(browser.Patience, func() bool { return browser.Evaluate[string](b, find) == name }) {
 		t.Errorf("the message is not shown:\n%s", b.Text())
 	}
+	waitValue(t, b, "document.querySelector('.held dl').textContent", name+name)
 }
 
 // Messages can be sent and received for a test, and the page says what became of them.
 func TestTestMessages(t *testing.T) {
-	r := harness.Start(t, harness.Listeners("authenticatePeer: no"))
-	b := browser.Open(t, page(r)+"console/#/addresses/greetings")
+	r := harness.Start(t, harness.Listeners("authenticatePeer: no")+receiveSections)
+	b := browser.Open(t, page(r)+"console/#/addresses/tasks")
 	b.WaitFor("Nobody sends or receives")
 	b.Click("Send")
 	b.WaitFor("The message waits: no receiver is ready for it.")

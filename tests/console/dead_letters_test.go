@@ -1,10 +1,12 @@
 package console
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	"sluice/amqp"
+	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
 	"sluice/tests/harness/browser"
@@ -48,6 +50,40 @@ func wantOneDeadLetterCard(t *testing.T, m *harness.Mesh, picture string, texts 
 		"no such customer", "Fix the worker, or correct the jobs.", "--resubmit")...)
 	atBothWidths(t, b, picture)
 	return b
+}
+
+func TestDeadLetterShowsWhyItFailed(t *testing.T) {
+	m := rejectingMesh(t)
+	out := rig.Sender(t, rig.Session(t, m.Addr("E")), "jobs", raw.SenderOptions{})
+	for i, id := range []any{"order-17", uint64(1<<63 + 1), encoding.UUID{15: 1}} {
+		job, err := (&messaging.Message{
+			Properties: &messaging.Properties{MessageID: id}, ApplicationProperties: encoding.Map{{Key: "shop", Value: "north"}}, Body: fmt.Sprintf("text %d.", i+1),
+		}).Append(nil)
+		rig.Must(t, err)
+		rig.Must(t, out.Send(job, false))
+	}
+	b := browser.Open(t, page(m.Router("A")))
+	b.WaitFor("has moved 3 jobs")
+	b.Click("Look at failed")
+	b.WaitFor("The dead letters of jobs arrive here.", "The routers send the dead letters.")
+	neverUnused := recordTexts(t, b, "Nobody sends")
+	b.Click("Receive here")
+	for i, id := range []string{"order-17", "9223372036854775809", "00000000-0000-0000-0000-000000000001"} {
+		if i > 0 {
+			b.Click("Next")
+		}
+		waitHeld(t, b, fmt.Sprintf("text %d.", i+1))
+		b.WaitFor("Dead letter of\njobs\nReason\nrejected\nAttempts\n1\nError\n", "no such customer", "message-id\n"+id, "shop\nnorth")
+	}
+	execute(b, "document.querySelector('.test').scrollIntoView()")
+	atBothWidths(t, b, "dead-letter")
+	b.Click("Accept and remove it")
+	b.WaitFor("text 3. removed", "No further job has arrived.")
+	b.Click("Put all 2 back")
+	execute(b, "document.querySelector('.messages li:last-child summary').click()")
+	b.WaitFor("text 1. put back", "message-id\norder-17")
+	neverUnused()
+	wantTexts(t, m.Addr("A"), "failed", 1, 2)
 }
 
 func TestDeadLettersHaveOneCard(t *testing.T) {

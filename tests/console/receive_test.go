@@ -33,6 +33,10 @@ address {
  workQueue: yes
 }
 address {
+ prefix: tasks
+ workQueue: yes
+}
+address {
  prefix: news
  distribution: topic
 }
@@ -178,24 +182,91 @@ func TestReceiveLeavesDeadLetters(t *testing.T) {
 	wantTexts(t, m.Addr("A"), "failed", 1, 12)
 }
 
-// At an address that is no work queue, the next receiver gets what the page has put back, even if it was sent pre-settled.
-func TestReceiveKeepsMessagesOfAnOrdinaryAddress(t *testing.T) {
+// buttons is the labels of the buttons with which an address's page receives or taps.
+const buttons = "[...document.querySelectorAll('.controls button')].map((e) => e.innerText).join()"
+
+// Only a work queue keeps what a receiver leaves. Elsewhere the page must not even make the senders send.
+func TestReceiveIsOfferedOnlyAtWorkQueues(t *testing.T) {
+	plan := harness.Pair()
+	plan.Self = "shutdownTimeoutSeconds: 1"
+	plan.Entities = receiveSections
+	plan.Nodes[0].Entities = "address {\n prefix: drifted\n workQueue: yes\n}\n" // the sender's router decides
+	m := harness.StartMesh(t, plan)
+	m.WaitTrunks()
+	rig.Sender(t, rig.Session(t, m.Addr("A")), "drifted", raw.SenderOptions{})
+	message, err := (&messaging.Message{Body: "text 1."}).Append(nil)
+	rig.Must(t, err)
+	b := browser.Open(t, page(m.Router("A"))+"#/addresses/unused")
+	waitValue(t, b, buttons, "Tap here")
+	for _, address := range []string{"plain", "drifted"} {
+		out := rig.Sender(t, rig.Dial(t, m.Addr("B"), raw.Options{Container: address + "-sender"}).MustSession(), address, raw.SenderOptions{Settled: true})
+		sent := make(chan error, 1)
+		go func() { sent <- out.Send(message, true) }()
+		openView(b, "addresses/"+address)
+		b.WaitFor(address+"-sender", "No receiver")
+		waitValue(t, b, buttons, "Tap here")
+		b.Click("Tap here")
+		b.WaitFor("Tapping " + address + " at A, B.")
+		b.Click("Stop tapping")
+		if len(sent) > 0 {
+			t.Fatalf("the sender of %s has got credit", address)
+		}
+		wantTexts(t, m.Addr("A"), address, 1, 1)
+		rig.Must(t, <-sent)
+		wantNoFailure(t, m, address)
+	}
+}
+
+// The page makes a waiting sender send pre-settled jobs. They all survive the look, although their sender has left by its end.
+func TestReceiveKeepsPresettledJobs(t *testing.T) {
 	m := receiveMesh(t)
 	b := browser.Open(t, page(m.Router("A")))
-	for _, c := range []struct {
-		sender  string
-		settled bool
-	}{{"A", false}, {"A", true}, {"B", false}, {"E", true}} {
-		address := fmt.Sprint("plain-", c.sender, "-", c.settled)
-		b.Visit(page(m.Router("A")) + "console/#/addresses/" + address)
-		b.WaitFor(address, "Unless this address is a work queue")
+	for i, c := range []struct {
+		sender string
+		end    func()
+	}{
+		{"A", func() { b.Click("Put all 3 back"); b.WaitFor("text 1. put back", "text 3. put back") }},
+		{"B", func() { b.Click("Overview") }},
+		{"A", func() {
+			execute(b, `document.dispatchEvent(new Event("visibilitychange"))`)
+			waitValue(t, b, buttons, "Receive here")
+		}},
+		{"E", func() { b.Visit("about:blank") }},
+	} {
+		address := fmt.Sprint("tasks.", i)
+		sender := rig.Dial(t, m.Addr(c.sender), raw.Options{})
+		out := rig.Sender(t, sender.MustSession(), address, raw.SenderOptions{Settled: true})
+		openView(b, "addresses/"+address)
 		b.Click("Receive here")
-		sendTexts(t, rig.Sender(t, rig.Session(t, m.Addr(c.sender)), address, raw.SenderOptions{Settled: c.settled}), 5, c.settled)
+		sendTexts(t, out, 50, true)
+		rig.Must(t, sender.Close())
 		waitHeld(t, b, "text 1.")
-		b.Click("Put it back")
-		b.WaitFor("text 1. put back")
-		wantTexts(t, m.Addr("A"), address, 1, 5)
+		for _, text := range []string{"text 2.", "text 3."} {
+			b.Click("Next")
+			waitHeld(t, b, text)
+		}
+		c.end()
+		if !harness.Eventually(browser.Patience, func() bool {
+			return !strings.Contains(strings.Join(consoleConnections(t, m.Addr("A")), ""), "-receive")
+		}) {
+			t.Fatal("the page still receives")
+		}
+		wantNoFailure(t, m, address)
+		wantTexts(t, m.Addr("A"), address, 1, 50)
 	}
+}
+
+func TestReceivePutsAJobBackBeforeItExpires(t *testing.T) {
+	m := receiveMesh(t)
+	out := rig.Sender(t, rig.Session(t, m.Addr("A")), "jobs", raw.SenderOptions{})
+	b := browser.Open(t, page(m.Router("A"))+"#/addresses/jobs")
+	b.Click("Receive here")
+	b.WaitFor("Receivers (1)")
+	message, err := (&messaging.Message{Header: &messaging.Header{TTL: 10_000, HasTTL: true}, Body: "text 1."}).Append(nil)
+	rig.Must(t, err)
+	rig.Must(t, out.Send(message, false))
+	b.WaitFor("text 1. put back")
+	wantTexts(t, m.Addr("A"), "jobs", 1, 1)
 }
 
 // A router keeps no copy of a message above 32 MiB once it has sent that much of it.
@@ -207,14 +278,15 @@ func TestReceiveKeepsAVeryLargeMessage(t *testing.T) {
 	for _, c := range []struct {
 		address, sender string
 		settled         bool
-	}{{"jobs.1", "A", false}, {"jobs.2", "A", true}, {"jobs.3", "B", false}, {"jobs.4", "E", true}, {"plain", "A", true}} {
+	}{{"jobs.1", "A", false}, {"jobs.2", "A", true}, {"jobs.3", "B", false}, {"jobs.4", "E", true}} {
+		out := rig.Sender(t, rig.Session(t, m.Addr(c.sender)), c.address, raw.SenderOptions{Settled: c.settled})
 		b.Visit(page(m.Router("A")) + "console/#/addresses/" + c.address)
 		b.WaitFor(c.address, "Try it")
 		b.Click("Receive here")
-		out := rig.Sender(t, rig.Session(t, m.Addr(c.sender)), c.address, raw.SenderOptions{Settled: c.settled})
 		sent := make(chan error, 1)
 		go func() { sent <- out.Send(message, c.settled) }()
 		b.WaitFor("xxx [truncated]")
+		waitValue(t, b, buttons, "Put it back,Accept and remove it") // the next job is behind the rest of this one
 		b.Click("Put it back")
 		b.WaitFor("[truncated] put back")
 		b.Click("Receive here")
@@ -235,7 +307,7 @@ func TestReceiveOnlyWatchesCopies(t *testing.T) {
 	for _, address := range []string{"news", "prices"} {
 		b.Visit(page(m.Router("A")) + "console/#/addresses/" + address)
 		b.WaitFor(address, "Try it")
-		b.Click("Receive here")
+		b.Click("Tap here")
 		b.WaitFor("This page is watching, and is not a receiver.", "Tapping "+address+" at A, B, E.")
 		s := rig.Session(t, m.Addr("A"))
 		in := rig.Receiver(t, s, address, raw.ReceiverOptions{Name: "in", Credit: 100})
@@ -246,7 +318,7 @@ func TestReceiveOnlyWatchesCopies(t *testing.T) {
 		b.WaitFor("text 1.", "Receivers (1)")
 		browser.Evaluate[bool](b, "document.querySelector('.test').scrollIntoView(), true")
 		b.Picture("receive-" + address)
-		b.Click("Stop receiving")
+		b.Click("Stop tapping")
 		b.WaitFor("Tapped " + address)
 	}
 }

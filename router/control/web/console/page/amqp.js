@@ -79,6 +79,8 @@ const decoder = new TextDecoder();
 export class Reader {
   /** A string or binary value may end early, because b is only the beginning of a message. */
   truncated = false;
+  /** An integer that a number would round is returned as a string of its digits. */
+  exact = false;
 
   constructor(b) { this.b = b; this.v = new DataView(b.buffer, b.byteOffset, b.byteLength); this.at = 0; }
 
@@ -92,7 +94,11 @@ export class Reader {
   }
   any() { return this.value(this.uint8()); }
   value(code) {
-    const long = (get) => { this.at += 8; return Number(this.v[get](this.at - 8)); };
+    const long = (get) => {
+      const n = this.v[get](this.at);
+      this.at += 8;
+      return this.exact && !Number.isSafeInteger(Number(n)) ? `${n}` : Number(n);
+    };
     switch (code) {
       case 0x00: { const d = this.any(); return new Described(Number(d), this.any()); }
       case 0x40: return null;
@@ -113,7 +119,7 @@ export class Reader {
       case 0x81: return long("getBigInt64");
       case 0x82: this.at += 8; return this.v.getFloat64(this.at - 8);
       case 0x83: return new Date(long("getBigInt64"));
-      case 0x98: return [...this.take(16)].map((x) => x.toString(16).padStart(2, "0")).join("");
+      case 0x98: return [...this.take(16)].map((x) => x.toString(16).padStart(2, "0")).join("").replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
       case 0xa0: return this.take(this.uint8());
       case 0xb0: return this.take(this.uint32());
       case 0xa1: case 0xa3: return decoder.decode(this.take(this.uint8()));
@@ -388,15 +394,14 @@ export class Connection {
   /**
    * Attaches an InspectingLink. It gets a connection of its own, because it closes the session's window.
    * @param {string} address
-   * @param {boolean} atBroker The address has a link route.
    * @returns {Promise<InspectingLink>}
    */
-  async inspect(address, atBroker) {
+  async inspect(address) {
     const { user, password, container } = this;
     const own = await Connection.open(this.ws.url, { user, password, container: `${container}-receive`, incomingWindow: PREVIEW_WINDOW });
     try {
       if (this.over) throw this.over;
-      this.inspecting = new InspectingLink(own, address, atBroker);
+      this.inspecting = new InspectingLink(own, address);
       return await own.attach(this.inspecting);
     } catch (err) {
       own.close();
@@ -466,22 +471,24 @@ class ReceivingLink extends Link {
   }
 }
 
-/**
- * @param {Uint8Array[]} parts The payloads of a message's transfers.
- * @param {boolean} [truncated] Further transfers are missing.
- */
-function decodeParts(parts, truncated = false) {
+/** @param {Uint8Array[]} parts The payloads of a message's transfers. */
+function joined(parts) {
   const message = new Uint8Array(parts.reduce((n, p) => n + p.length, 0));
   parts.reduce((at, p) => { message.set(p, at); return at + p.length; }, 0);
+  return message;
+}
+
+/** @param {Uint8Array[]} parts */
+function decodeParts(parts) {
   try {
-    return decodeMessage(message, truncated);
+    return decodeMessage(joined(parts));
   } catch (err) {
-    return { properties: {}, application: {}, body: `(this page cannot show the message: ${truncated ? "it is too large" : err.message})` };
+    return { properties: {}, application: {}, body: `(this page cannot show the message: ${err.message})` };
   }
 }
 
 /**
- * @typedef {object} Inspected The message that an InspectingLink is receiving or holds.
+ * @typedef {object} Inspected The message that an InspectingLink is receiving, or has received last.
  * @property {number} id Its delivery-id.
  * @property {"arriving" | "shown" | "accepting"} state
  * @property {Uint8Array[]} parts The payloads that have arrived before it was shown.
@@ -490,10 +497,9 @@ function decodeParts(parts, truncated = false) {
  */
 
 /**
- * Receives one message for each call of next, and settles it only in accept. Closing the link puts the message back.
+ * Receives one job of a work queue for each call of next, and settles it only in accept. Closing the link puts the other jobs back.
  *
- * A router would count the outcome released as a failed attempt at a work queue, and pass it on to the sender elsewhere. So the
- * link leaves without an outcome, like a polling consumer of a queue, for which routers keep even pre-settled messages.
+ * A router would count the outcome released as a failed attempt, so the link leaves without an outcome.
  *
  * A router gives up its copy of a very large message while it sends it. So the link reads only the beginning of a message, until
  * accept is called.
@@ -502,25 +508,27 @@ export class InspectingLink extends Link {
   /**
    * @param {Connection} connection One that has no other link.
    * @param {string} address
-   * @param {boolean} atBroker
    */
-  constructor(connection, address, atBroker) {
+  constructor(connection, address) {
     super(connection, RECEIVER, address);
-    this.atBroker = atBroker;
     this.settleMode = ubyte(0); // unsettled
     this.defaultOutcome = described(RELEASED, []);
-    this.capability = atBroker ? null : symbol("queue");
+    this.capability = symbol("queue");
     this.properties = new Map([[symbol("sluice.inspects"), true]]);
     /** @type {Inspected | null} */
     this.current = null;
-    /** @type {(message: {body: unknown}, settled: boolean) => void} */
+    /** @type {number[]} The delivery-ids of the earlier messages that are still unsettled. */
+    this.passed = [];
+    /** @type {(encoded: Uint8Array, delivery: {complete: boolean, settled: boolean}) => void} */
     this.onmessage = () => {};
     /** Called when accept has taken effect. */
     this.onaccepted = () => {};
-    /** Called when the sender has settled or aborted the message that is shown. */
+    /** Called when the sender has settled or aborted a message that the link holds. */
     this.onrevoke = () => {};
   }
+  /** Asks for another message. The one that is shown must be complete. */
   next() {
+    if (this.current?.state === "shown") this.passed.push(this.current.id);
     this.current = null;
     this.credit = 1;
     this.connection.flow(this);
@@ -554,13 +562,14 @@ export class InspectingLink extends Link {
       return;
     }
     m.state = "shown";
-    this.onmessage(decodeParts(m.parts, !m.complete), m.settled);
+    this.onmessage(joined(m.parts), m);
   }
   /**
    * @param {number} first
    * @param {number} last
    */
   settled(first, last) {
+    if (this.passed.some((id) => id >= first && id <= last)) return this.onrevoke();
     const m = this.current;
     if (!m || m.id < first || m.id > last) return;
     m.settled = true;
@@ -579,7 +588,6 @@ export class InspectingLink extends Link {
     this.onaccepted();
   }
   close() {
-    if (this.atBroker && this.current && !this.current.settled) this.dispose(this.current.id, RELEASED);
     if (!this.over) super.close();
     this.connection.close();
   }
@@ -639,10 +647,9 @@ export function encodeMessage({ properties: p = {}, application, body }) {
   return encode(...sections);
 }
 
-export function decodeMessage(b, truncated = false) {
+export function decodeMessage(b) {
   const m = { properties: {}, application: {}, body: null };
   const r = new Reader(b);
-  r.truncated = truncated;
   while (r.more) {
     const { code, value } = r.any();
     if (code === 0x73) m.properties = { messageId: value[0], to: value[2], subject: value[3], replyTo: value[4], correlationId: value[5] };

@@ -181,6 +181,7 @@ export class Traffic {
       for (const name of FLAGS) sum[name] ||= row[name];
       // A job is retried by the settings of its sender's router. Qpid Dispatch reports neither those nor paused jobs.
       if (row.workQueueSettings && (row.waiting || row.senders || !sum.workQueue)) sum.workQueue = row.workQueueSettings;
+      if (!row.workQueueSettings && (row.distribution || row.senders)) sum.ordinarySomewhere = true;
       if (row.storedJobs || (row.workQueueSettings?.acceptWhen === "stored" && (row.senders || row.full))) {
         (sum.disks ??= []).push({ router: router.id, jobs: row.storedJobs, bytes: row.storedBytes, full: row.full });
       }

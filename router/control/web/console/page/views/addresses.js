@@ -57,7 +57,8 @@ export default {
     const subscriptions = mayBeTopic ? await subscriptionsOf(page, name) : { rows: [], omitted: 0, missing: [] };
     const sources = subscriptions.rows.flatMap((s) => (s.share ? [s.address, `$share/${s.share}/${s.address}`] : s.address));
     const patterns = [...new Set([...sources, ...page.traffic.addresses.get(name)?.patterns ?? []])].filter((p) => p !== name).slice(0, MAX_PATTERNS);
-    return { name, subscriptions, patterns, links: await loadLinks(page, linkRates, { address: name, patterns }) };
+    const [links, feeders] = await Promise.all([loadLinks(page, linkRates, { address: name, patterns }), deadLetterQueues(page, name)]);
+    return { name, subscriptions, patterns, links, feeders };
   },
 
   problems({ name, subscriptions, patterns }, page) {
@@ -66,7 +67,7 @@ export default {
     return page.problems.filter((p) => p.address === name || p.subject === name || related.includes(p.subject));
   },
 
-  render({ name, links, subscriptions, patterns }, page) {
+  render({ name, links, subscriptions, patterns, feeders }, page) {
     const { addresses, history, incomplete, missing, omitted } = page.traffic;
     if (!name) {
       return [
@@ -82,15 +83,17 @@ export default {
     const known = addresses.get(name) ?? unusedAddress(name);
     const topic = isTopic(known, subscriptions);
     const a = topic ? describeTopic(known, subscriptions, patterns, page) : describeAddress(known, page);
+    if (feeders.length && a.state === "Idle" && !a.senders && !a.receivers) a.reason = "No dead letters wait, and no reader is attached";
     const ownDeliveries = !topic || !patterns.length; // a wildcard counts what it gets under its own name
     const side = (sends, broker = false) => links.filter((l) => l.sends === sends && l.broker === broker).sort((x, y) => y.bad - x.bad || Boolean(y.failures) - Boolean(x.failures));
-    /** @type {(title: string, list: Table, rows: import("../types.js").Entity[], none: string) => unknown[]} */
+    /** @type {(title: string, list: Table, rows: import("../types.js").Entity[], none: import("../types.js").Content) => unknown[]} */
     const clients = (title, list, rows, none) => [h("h2", {}, `${title} (${rows.length})`),
       rows.length ? list.render(rows, page) : h("p", { class: "quiet" }, missing.length ? "None at the routers that answer." : none)];
     return [
       h("p", { class: "back" }, h("a", { href: "#/addresses" }, "← All addresses")),
       h("div", { class: "heading" }, h("h1", {}, name), pill(a)),
-      h("p", { class: "quiet" }, h("span", { class: a.level }, `${a.reason}. `), explain[routing(a)]),
+      h("p", { class: "quiet" }, h("span", { class: a.level }, `${a.reason}. `), explain[routing(a)],
+        feeders.length > 0 && [" The dead letters of ", addressList(feeders), " arrive here."]),
       missingNote([...new Set([...incomplete, ...topic ? subscriptions.missing : []])]),
       problemList(page.viewProblems, page),
       tiles(lowerBounds({ ...trafficFigures(history, `address/${name}`), ...!ownDeliveries && { Delivered: null },
@@ -102,7 +105,7 @@ export default {
       a.workQueue && workQueueCard(a),
       balanceCard(page.traffic, `address/${name}`, attempts(a)),
       trafficCharts(history, `address/${name}`, ownDeliveries),
-      clients("Senders", senders, side(true), a.sent || a.failed ? "Messages come from anonymous or short-lived senders." : "Nobody sends to this address."),
+      clients("Senders", senders, side(true), withoutSenders(a, feeders)),
       clients("Receivers", ownDeliveries ? receivers : subscribers, side(false), topic ? "No receiver is connected to a matching subscription." : "Nobody receives from this address."),
       links.some((l) => l.broker) && [clients("To brokers", toBrokers, side(false, true), "No links."), clients("From brokers", fromBrokers, side(true, true), "No links.")],
       topic && subscriptions.rows.length > 0 && [h("h2", {}, "Matching subscriptions"), subscriptionTable.render(subscriptions.rows, page, subscriptions.omitted)],
@@ -112,6 +115,33 @@ export default {
 
   leave: () => stop(),
 };
+
+/**
+ * Returns the prefixes and patterns of the queues whose dead letters go to an address.
+ * @param {import("../types.js").Page} page
+ * @param {string} name
+ * @returns {Promise<string[]>}
+ */
+async function deadLetterQueues({ management, routers }, name) {
+  const { entities } = await management.everywhere(routers, "router.config.address", ["identity", "prefix", "pattern", "deadLetterAddress"],
+    { where: [oneOf("deadLetterAddress", [name])] });
+  return [...new Set(entities.filter((rule) => rule.deadLetterAddress === name).map((rule) => rule.pattern || rule.prefix))].sort();
+}
+
+/** @param {string[]} names */
+const addressList = (names) => [names.slice(0, SHOWN).map((name, i) => [i > 0 && ", ", linkTo("addresses", name)]),
+  names.length > SHOWN && ` and ${number(names.length - SHOWN)} more`];
+
+/**
+ * Says where the messages of an address come from, although no link sends to it.
+ * @param {import("../types.js").Entity} a
+ * @param {string[]} feeders the queues whose dead letters it gets
+ */
+function withoutSenders(a, feeders) {
+  if (feeders.length) return "No client is attached. The routers send the dead letters.";
+  if (a.sent || a.failed) return "Messages come from anonymous or short-lived senders.";
+  return a.waiting || a.unsettled ? "The senders of its messages are anonymous, or have left." : "Nobody sends to this address.";
+}
 
 /** @param {import("../types.js").Entity} a What a wildcard subscriber gets counts under its pattern. */
 function delivered(a) {
@@ -205,7 +235,7 @@ function routing(a) {
 }
 
 function testBox(page, a) {
-  return h("section", { class: "test" }, h("h2", {}, "Try it"),
+  return h("section", { class: "test", key: "test" }, h("h2", {}, "Try it"),
     h("form", { onsubmit: (e) => { e.preventDefault(); send(page); } },
       h("label", {}, "Message", h("input", { name: "text", value: test.text, autocomplete: "off", oninput: (e) => { test.text = e.target.value; } })),
       h("button", { class: "main" }, "Send"),

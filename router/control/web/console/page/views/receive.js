@@ -1,46 +1,63 @@
-// The receiving half of an address's "Try it" box. It takes one message at a time, and removes it only when the user says so.
+// The receiving half of an address's "Try it" box.
 //
-// At a topic or a multicast address, it taps instead. A receiver there would set the publishers' pace, and its outcome would
-// replace those of the real subscribers.
+// Only a work queue keeps every message that a receiver leaves, so only there does the page receive. It removes a job only when the
+// user says so. At any other address it taps: a receiver would make senders send messages that are dropped or returned when it leaves,
+// and a broker would count each look as a failed delivery.
 
 import { h } from "../dom.js";
-import { oneOf } from "../selection.js";
+import { excerpt, fields, readMessage } from "../message.js";
 import { many } from "../words.js";
 import { isTapping, startTap, stopTap, tapResults } from "./tap.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
 /** @typedef {import("../types.js").Page} Page */
+/** @typedef {import("../message.js").Message & {key: number, when: Date, complete: boolean, fate: string}} Job */
 
-/** Seconds until a message goes back by itself, because workers may be waiting for it. After 30, routers report the page as stuck. */
+/**
+ * @typedef {object} Session It lasts from "Receive here" until the page stops receiving.
+ * @property {import("../amqp.js").InspectingLink} [link]
+ * @property {Job[]} held The jobs that the page has not settled, the oldest first.
+ * @property {"waiting" | "showing" | "removing"} state The last two concern the newest of the held jobs.
+ * @property {number} deadline When the held jobs go back, by performance.now.
+ * @property {ReturnType<typeof setTimeout>} [timer]
+ * @property {AbortController} ended
+ */
+
+/** Seconds until a job goes back by itself, because workers may be waiting for it. After 30, routers report the page as stuck. */
 const MAX_HOLD = 25;
-const KEPT = 20; // earlier messages that are listed
-const MAX_TEXT = 1000; // characters of a body that are shown
+/** How many jobs the page holds at once, and how many it lists. */
+const MAX_JOBS = 100;
+const HELD = "held until you put it back";
 
-/** @param {Entity} a */
-const sendsCopies = (a) => a.distribution === "topic" || a.distribution === "multicast";
-
-/** @param {Entity} a */
-function explanation(a) {
-  if (sendsCopies(a)) return "This page then shows a sample of the messages. It does not become a receiver, so senders and receivers are not affected.";
-  const how = "This page takes one message at a time, which other receivers do not get meanwhile. It removes the message only if you say so.";
-  if (a.workQueue || a.linkRouted || a.brokerSenders) return how;
-  return `${how} Unless this address is a work queue, waiting senders start to send. When you stop, the messages that no other receiver takes `
-    + "may go back to their senders or be lost.";
+/**
+ * Reports whether the routers keep every message of an address that the page leaves unsettled.
+ * @param {Entity} a
+ */
+function keepsJobs(a) {
+  if (!a.workQueue || a.ordinarySomewhere) return false;
+  return !a.linkRouted && !a.brokerSenders && a.distribution !== "topic";
 }
 
-/** @param {unknown} body */
-function bodyText(body) {
-  const text = typeof body === "string" ? body : JSON.stringify(body);
-  return text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT)} [truncated]` : text;
-}
+/**
+ * @param {string} label
+ * @param {() => void} action
+ * @param {Page} page
+ * @param {string | number} [key] A new key takes the focus away, so that a repeated keystroke cannot reach the button.
+ */
+const button = (label, action, page, key = label) => h("button", {
+  key,
+  // The second half of a double click would hit the button that takes this one's place.
+  onclick: (/** @type {MouseEvent} */ e) => { if (e.detail < 2 || label === "Next") action(); page.draw(); },
+}, label);
+
+/** @param {string} text */
+const note = (text) => h("span", { class: "quiet", key: "note" }, text);
 
 export class Receiver {
-  /** @type {{link?: import("../amqp.js").InspectingLink} | null} From "Receive here" until the page stops receiving. */
+  /** @type {Session | null} */
   session = null;
-  /** @type {{key: number, when: Date, text: string, seconds: number, timer: ReturnType<typeof setTimeout>, removing?: boolean} | null} */
-  held = null;
-  /** @type {{key: number, when: Date, text: string, fate: string}[]} The latest first. */
-  earlier = [];
+  /** @type {Job[]} The latest first. */
+  jobs = [];
   count = 0;
   error = "";
   /** The tap's results are those of this box. */
@@ -56,27 +73,55 @@ export class Receiver {
    * @param {Entity} a the address
    */
   render(page, a) {
-    const { held } = this, tapping = this.tapped && isTapping();
-    /** @type {(label: string, action: () => void) => Element} */
-    const button = (label, action) => h("button", {
-      key: label,
-      // The second half of a double click would hit the button of the next message.
-      onclick: (/** @type {MouseEvent} */ e) => { if (e.detail < 2) action(); page.draw(); },
-    }, label);
-    const stopped = [button("Receive here", () => this.start(page, a)), " ", h("span", { class: "quiet" }, explanation(a))];
-    const running = [button("Stop receiving", () => this.end()), " ", h("span", { class: "quiet" }, tapping ? "This page is watching, and is not a receiver." : "This page is a receiver now.")];
-    return [
-      held ? h("div", { key: held.key, class: "held" },
-        h("pre", {}, held.text),
-        h("p", {}, held.removing ? "Receiving the rest of this large message, in order to remove it…" : [
-          button("Put it back", () => this.end()), " ", button("Accept and remove it", () => this.accept()), " ",
-          h("span", { class: "quiet" }, `Unless you remove it, the message goes back after ${many(held.seconds, "second")}, or when you leave this page.`)]))
-        : h("p", {}, this.session || tapping ? running : stopped),
+    const shown = this.#shown, earlier = this.jobs.filter((job) => job !== shown);
+    return h("div", { key: "receive" },
+      h("p", { class: "controls", key: "controls" }, this.#controls(page, a)),
+      shown && h("div", { key: shown.key, class: "held" }, fields(shown.failure, shown.headers), h("pre", {}, shown.body)),
       this.error && h("p", { class: "wrong", role: "alert" }, this.error),
       this.tapped && tapResults(),
-      this.earlier.length > 0 && h("ol", { class: "messages" }, this.earlier.map((m) => h("li", { key: m.key },
-        h("time", {}, m.when.toLocaleTimeString("en-GB")), " ", h("code", {}, m.text), " ", h("span", { class: "quiet" }, m.fate)))),
-    ];
+      earlier.length > 0 && h("ol", { class: "messages", key: "earlier" }, earlier.map((job) => h("li", { key: job.key }, h("details", {},
+        h("summary", {}, h("time", {}, job.when.toLocaleTimeString("en-GB")), " ", h("code", {}, job.body), " ", h("span", { class: "quiet" }, job.fate)),
+        fields(job.failure, job.headers))))));
+  }
+
+  /** The job that "Accept and remove it" applies to. */
+  get #shown() {
+    return this.session?.state === "waiting" ? undefined : this.session?.held.at(-1);
+  }
+
+  /**
+   * The first button gets the focus when the pressed one disappears, so it must be harmless.
+   * @param {Page} page
+   * @param {Entity} a
+   */
+  #controls(page, a) {
+    const { session } = this, shown = this.#shown;
+    if (session?.state === "removing") return [button("Stop receiving", () => this.end(), page), note("Receiving the rest of this large job, in order to remove it…")];
+    if (session?.held.length) {
+      const { length } = session.held, seconds = Math.max(0, Math.round((session.deadline - performance.now()) / 1000));
+      return [
+        button(length === 1 ? "Put it back" : `Put all ${length} back`, () => this.end(), page, "back"),
+        (!shown || shown.complete) && length < MAX_JOBS && button("Next", () => this.next(), page),
+        shown && button("Accept and remove it", () => this.accept(), page, shown.key),
+        note(`${shown ? "" : "No further job has arrived. "}Jobs that you do not remove go back in ${many(seconds, "second")}, or when you leave this page.`),
+      ];
+    }
+    if (session) return [button("Stop receiving", () => this.end(), page), note("This page is a receiver now.")];
+    if (this.tapped && isTapping()) return [button("Stop tapping", stopTap, page), note("This page is watching, and is not a receiver.")];
+    if (keepsJobs(a)) {
+      return [button("Receive here", () => this.start(page, a), page),
+        note("This page takes one job at a time, which workers do not get meanwhile. It removes the job only if you say so.")];
+    }
+    if (a.linkRouted) return note("The messages of a link route cannot be tapped, and the broker may count a look as a failure. Use the broker's own tools.");
+    return [button("Tap here", () => this.tap(page), page),
+      note("This page then shows a sample of the messages that pass. It does not become a receiver, because only a work queue would keep them.")];
+  }
+
+  /** @param {Page} page */
+  tap(page) {
+    this.error = "";
+    this.tapped = true;
+    startTap(page, this.address);
   }
 
   /**
@@ -86,80 +131,83 @@ export class Receiver {
   async start(page, a) {
     this.leave();
     this.error = "";
-    if (sendsCopies(a)) {
-      this.tap(page);
-      return;
-    }
-    /** @type {NonNullable<Receiver["session"]>} */
-    const session = {};
+    /** @type {Session} */
+    const session = { held: [], state: "waiting", deadline: Infinity, ended: new AbortController() };
     this.session = session;
+    // A browser may freeze a hidden page, which could then put no job back in time.
+    document.addEventListener("visibilitychange", () => { this.end(); page.draw(); }, { signal: session.ended.signal });
     try {
       /** @type {Entity} */
       const m = page.management;
       if (!m) throw new Error("it is not connected");
-      const link = await m.connection.inspect(this.address, Boolean(a.linkRouted));
+      const link = await m.connection.inspect(this.address);
       session.link = link;
-      // The routers report nothing about an unused address, so only now is it certain what kind it is.
-      /** @type {Entity[]} */
-      const rows = await m.query({ id: m.self }, "traffic", [], { where: [oneOf("address", [this.address])] });
-      const here = rows.find((row) => row.address === this.address) ?? {};
-      if (this.session !== session) {
-        link.close();
-      } else if (sendsCopies(here)) {
-        this.end();
-        this.tap(page);
-      } else {
-        this.listen(page, link, here.workQueueSettings?.unsettledTimeoutSeconds);
-      }
+      if (this.session === session) this.listen(page, session, link, a.workQueue.unsettledTimeoutSeconds);
+      else link.close();
     } catch (err) {
-      session.link?.close();
       if (this.session === session) this.fail(/** @type {Error} */ (err));
     }
     page.draw();
   }
 
-  /** @param {Page} page */
-  tap(page) {
-    this.tapped = true;
-    startTap(page, this.address);
-  }
-
   /**
    * @param {Page} page
+   * @param {Session} session
    * @param {import("../amqp.js").InspectingLink} link
    * @param {number} [timeout] Seconds after which the router would count a held job as failed.
    */
-  listen(page, link, timeout) {
+  listen(page, session, link, timeout) {
     if (link.over) throw link.over;
-    const seconds = timeout ? Math.min(MAX_HOLD, Math.max(timeout - 1, 0.5)) : MAX_HOLD;
-    link.onmessage = ({ body }, settled) => {
-      const timer = setTimeout(() => { this.end(); page.draw(); }, 1000 * seconds);
-      this.held = { key: ++this.count, when: new Date(), text: bodyText(body), seconds, timer };
-      if (settled) this.end("arrived pre-settled, and cannot be put back");
+    const maxHold = 1000 * (timeout ? Math.min(MAX_HOLD, Math.max(timeout - 1, 0.5)) : MAX_HOLD);
+    link.onmessage = (encoded, { complete, settled }) => {
+      const message = readMessage(encoded, !complete);
+      const job = { ...message, body: excerpt(message.body), key: ++this.count, when: new Date(), complete, fate: HELD };
+      this.jobs = [job, ...this.jobs.slice(0, MAX_JOBS - 1)];
+      if (settled) {
+        job.fate = "arrived pre-settled, and cannot be put back";
+        this.end();
+      } else {
+        const hold = Math.min(maxHold, (job.ttl || Infinity) / 2); // a worker must still get the job before it expires
+        session.held.push(job);
+        session.state = "showing";
+        session.deadline = Math.min(session.deadline, performance.now() + hold);
+        clearTimeout(session.timer);
+        session.timer = setTimeout(() => { this.end(); page.draw(); }, session.deadline - performance.now());
+      }
       page.draw();
     };
     link.onaccepted = () => {
-      this.record("removed");
+      const job = session.held.pop();
+      if (job) job.fate = "removed";
+      if (!session.held.length) session.deadline = Infinity;
+      session.state = "waiting";
       link.next();
       page.draw();
     };
     link.onrevoke = () => {
-      this.end("settled or aborted by the router");
+      this.end(session.held.length > 1 ? "not accepted; the router has settled or aborted one of the held jobs" : "settled or aborted by the router");
       page.draw();
     };
     link.onclose = (/** @type {Error} */ err) => {
-      if (this.session?.link === link) this.fail(err);
+      if (this.session === session) this.fail(err);
       page.draw();
     };
     link.next();
   }
 
+  /** Takes another job. The page keeps the earlier ones, or it would get the same job again. */
+  next() {
+    if (this.session?.state !== "showing") return;
+    this.session.state = "waiting";
+    this.session.link?.next();
+  }
+
   accept() {
-    const link = this.session?.link;
-    if (!link || !this.held) return;
-    clearTimeout(this.held.timer);
-    this.held.removing = true;
-    link.accept();
+    const { session } = this;
+    if (session?.state !== "showing") return;
+    if (session.held.length === 1) clearTimeout(session.timer);
+    session.state = "removing";
+    session.link?.accept();
   }
 
   /** @param {Error} err */
@@ -168,26 +216,22 @@ export class Receiver {
     this.end("not accepted");
   }
 
-  /** Stops receiving, which puts the held message back. */
-  end(fate = this.held?.removing ? "not accepted" : "put back") {
-    const link = this.session?.link;
+  /** Stops receiving, which puts the held jobs back. */
+  end(fate = "put back") {
+    const { session } = this, shown = this.#shown;
+    if (!session) return;
     this.session = null; // first, so that link.onclose reports no error
-    link?.close();
-    this.record(fate);
-    if (this.tapped) stopTap();
+    session.ended.abort();
+    clearTimeout(session.timer);
+    session.link?.close();
+    for (const job of session.held) job.fate = fate;
+    if (shown && session.state === "removing") shown.fate = "not accepted"; // the router may have given up its copy
   }
 
   /** Stops, and gives up the tap, which another page may use next. */
   leave() {
     this.end();
+    if (this.tapped) stopTap();
     this.tapped = false;
-  }
-
-  /** @param {string} fate what has become of the held message */
-  record(fate) {
-    if (!this.held) return;
-    clearTimeout(this.held.timer);
-    this.earlier = [{ ...this.held, fate }, ...this.earlier.slice(0, KEPT - 1)];
-    this.held = null;
   }
 }

@@ -1,7 +1,8 @@
 // Live messages of an address. The router checks the permission, as for "sluice tap".
 
-import { Reader, symbol } from "../amqp.js";
+import { symbol } from "../amqp.js";
 import { h } from "../dom.js";
+import { fields, readMessage } from "../message.js";
 import { linkTo } from "../parts.js";
 import { fullName } from "../peers.js";
 import { bytes, many, number } from "../words.js";
@@ -9,8 +10,6 @@ import { bytes, many, number } from "../words.js";
 const SOURCE = "_local/$sluice.1/tap";
 const RATE = 20; // messages a second
 const KEPT = 100; // messages that are shown
-const HEADER = ["durable", "priority", "ttl", "first-acquirer", "delivery-count"];
-const PROPERTIES = ["message-id", "user-id", "to", "subject", "reply-to", "correlation-id", "content-type", "content-encoding", "absolute-expiry-time", "creation-time", "group-id", "group-sequence", "reply-to-group-id"];
 /** @type {Record<string, string>} */
 const LEVELS = { accepted: "good", presettled: "good", rejected: "severe", dropped: "severe", aborted: "severe" };
 
@@ -84,39 +83,16 @@ function item(m) {
     [receivers.length > 1 ? "Receivers" : "Receiver", (receivers.map(party).join(", ") || "none") + (more > 0 ? ` and ${number(more)} more` : "")],
     ...m.error ? [["Error", m.error]] : [],
   ];
-  /** @param {string[][]} list */
-  const rows = (list) => h("dl", {}, list.map(([name, value]) => [h("dt", {}, name), h("dd", {}, value)]));
   const outcome = m.counted_as ?? m.outcome;
   return h("li", { key: m.key, class: "card" },
     h("p", {}, h("strong", {}, m.address), h("span", { class: `pill ${LEVELS[outcome] ?? "mild"}` }, outcome),
       h("span", { class: "quiet" }, `${new Date(m.time).toLocaleTimeString("en-GB")}${latency} · ${bytes(m.size)}`)),
-    h("div", {}, rows(facts), m.headers.length > 0 && rows(m.headers)),
+    fields([...facts, ...m.failure], m.headers),
     h("pre", {}, m.undecoded && h("span", { class: "quiet" }, "[AMQP encoding] "), m.body, m.truncated && h("span", { class: "quiet" }, " [truncated]")));
 }
 
-/** @param {unknown} v */
-function text(v) {
-  if (typeof v === "string") return v;
-  if (v instanceof Date) return v.toJSON() ?? "invalid time";
-  return v instanceof Uint8Array ? new TextDecoder().decode(v) : JSON.stringify(v);
-}
-
 /** @param {string} excerpt an AMQP message in base64 */
-function decode(excerpt = "") {
-  /** @type {{headers: string[][], body: string}} */
-  const m = { headers: [], body: "" };
-  try {
-    for (const r = new Reader(Uint8Array.from(atob(excerpt), (c) => c.charCodeAt(0))); r.more;) {
-      const { code, value } = r.any(), names = { 0x70: HEADER, 0x73: PROPERTIES }[/** @type {0x70} */ (code)];
-      const entries = names ? names.map((name, i) => [name, value[i]]) : Object.entries(code < 0x75 && value || {});
-      m.headers.push(...entries.filter(([, v]) => v != null).map(([name, v]) => [name, text(v)]));
-      if (code >= 0x75 && code <= 0x77) m.body += text(value);
-    }
-  } catch (err) {
-    m.body = `(this page cannot show the message: ${/** @type {Error} */ (err).message})`;
-  }
-  return m;
-}
+const decode = (excerpt = "") => readMessage(Uint8Array.from(atob(excerpt), (c) => c.charCodeAt(0)));
 
 /**
  * @param {Entity} page

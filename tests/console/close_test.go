@@ -119,3 +119,24 @@ func TestCloseDialog(t *testing.T) {
 	b.Click("Close it")
 	waitNotice(t, b, "This connection has closed.")
 }
+
+func TestCloseDialogTellsNamesakesApart(t *testing.T) {
+	m := harness.StartMesh(t, harness.Pair())
+	m.WaitTrunks()
+	for _, id := range []string{"A", "B", "B"} {
+		rig.Dial(t, m.Addr(id), raw.Options{Container: "worker"})
+	}
+	b := browser.Open(t, page(m.Router("A"))+"#/connections")
+	b.WaitFor("Clients, brokers and routers.")
+	replaceSearch(b, "worker")
+	waitValue(t, b, "document.querySelectorAll('tbody tr').length", 3)
+	for i := range 3 {
+		row := fmt.Sprintf("document.querySelectorAll('tbody tr')[%d]", i)
+		cell := func(title string) string {
+			return browser.Evaluate[string](b, row+".querySelector('[data-title="+title+"]').innerText")
+		}
+		execute(b, row+".querySelector('button').click()")
+		b.WaitFor("Close the connection of worker? It comes from " + cell("Host") + " to router " + cell("Router") + ".")
+		b.Click("Cancel")
+	}
+}

@@ -195,3 +195,33 @@ func TestNoticesAndQuestionsStayOnTheirPage(t *testing.T) {
 		}
 	})
 }
+
+func TestBackLinksKeepTheSearch(t *testing.T) {
+	b := browser.Open(t, page(withTills(t, 3)))
+	b.WaitFor("No problems found")
+	for _, list := range []struct{ view, row, back string }{
+		{"connections", "till-001", "← All connections"},
+		{"addresses", "shop/till-001", "← All addresses"},
+	} {
+		openView(b, list.view)
+		replaceSearch(b, "001")
+		b.Click(list.row)
+		b.Click(list.back)
+		waitValue(t, b, searchValue, "001")
+	}
+}
+
+func TestMenuWhileDisconnected(t *testing.T) {
+	m := harness.StartMesh(t, harness.Line(1))
+	b := browser.Open(t, page(m.Router("A"))+"#/mesh")
+	b.WaitFor("A\tconnected")
+	m.Router("A").Kill()
+	b.WaitFor("Not connected")
+	b.Click("Kind") // sorts the rows that the page still has
+	waitValue(t, b, "document.querySelector('th[aria-sort]').innerText", "Kind")
+	b.Click("Links")
+	b.WaitFor("Links: this page loads when the router answers again.", "Not connected")
+	waitValue(t, b, "document.querySelector('nav [aria-current]').innerText", "Links")
+	m.Start("A")
+	b.WaitFor("A client has one link")
+}

@@ -52,14 +52,21 @@ func TestSearchOfALongListFindsStates(t *testing.T) {
 	b := browser.Open(t, page(r)+"#/addresses")
 	b.WaitFor("50 of 1,100 rows are shown")
 	const note = " This list is long, so a search may miss words outside the column Address."
+	neverEmpty := recordTexts(t, b, "No rows match|list is empty") // not before the routers have answered
 	for _, c := range []struct{ search, want string }{
-		{"plugh", "No rows match this search."},
 		{"idle", "50 of 1,000 rows are shown. Show more"},
 		{"balanced 1099", "1 row matches."},
 	} {
-		replaceSearch(b, c.search)
+		const search = `((field) => (field.value = %q, field.dispatchEvent(new Event("input")), %s))(document.querySelector("input[type=search]"))`
+		if got := browser.Evaluate[string](b, fmt.Sprintf(search, c.search, rowCount)); got != "Loading…" {
+			t.Errorf("before the answer to %q, the page says %q", c.search, got)
+		}
 		waitValue(t, b, rowCount, c.want+note)
 	}
+	neverEmpty()
+	replaceSearch(b, "plugh")
+	waitValue(t, b, rowCount, "No rows match this search."+note)
+	replaceSearch(b, "balanced 1099")
 	b.Do(chromedp.Reload())
 	waitValue(t, b, rowCount, "1 row matches."+note)
 	waitValue(t, b, firstCell, "device.1099")
@@ -108,6 +115,28 @@ func TestLongNames(t *testing.T) {
 		execute(b, "document.activeElement.blur(); document.querySelector('.heading button').click()")
 		b.WaitFor("Close the connection of " + container + "?")
 		check("dialog")
+	})
+}
+
+// A name with spaces has no long word, by which the page could recognize it within a sentence.
+func TestLongNamesInSentences(t *testing.T) {
+	r := harness.Start(t, strings.Replace(harness.Loopback, "id: test", "id: test\n stuckDeliverySeconds: 1", 1))
+	name := strings.Repeat("many words ", 45) + "end"
+	rig.Receiver(t, rig.Dial(t, r.Addr(), raw.Options{Container: name}).MustSession(), name, raw.ReceiverOptions{Credit: 1, Manual: true})
+	out := rig.Sender(t, rig.Dial(t, r.Addr(), raw.Options{Container: "shop"}).MustSession(), name, raw.SenderOptions{})
+	go func() {
+		for out.Send(raw.Numbered(nil, 100, 0), false) == nil { // until the test closes the connection
+			continue
+		}
+	}()
+	inBothLayouts(t, page(r), func(t *testing.T, b *browser.Page, layout string) {
+		b.WaitFor("Look at")
+		b.Picture("words-overview-" + layout)
+		waitValue(t, b, "document.querySelector('.remedies a[href*=addresses]').offsetHeight < 50", true)
+		openView(b, "links")
+		waitValue(t, b, "/for many words.{1,50}… words end$/m.test(document.body.innerText.replaceAll('\\t', '\\n'))", true)
+		b.Picture("words-links-" + layout)
+		waitValue(t, b, "[...document.querySelectorAll('tbody tr')].every((e) => e.offsetHeight < innerHeight / 3)", true)
 	})
 }
 

@@ -44,11 +44,15 @@ const shown = () => new Promise((resolve) => { document.addEventListener("visibi
 const page = {
   management: null,
   routers: [],
+  /** Unlike management, it remains while the page is disconnected. */
+  roster: null,
+  get stopped() { return page.roster.stopped; },
   problems: [],
   reports: [],
   meshProblems: NO_PROBLEMS,
   viewProblems: NO_PROBLEMS,
   unanswered: false,
+  loadedAt: 0,
   traffic: new Traffic(),
   view: null,
   /** What stands behind the name of the view in the page's address: an address, or what is searched. */
@@ -74,7 +78,9 @@ const page = {
   /** Asks whether a client's connection is to be closed, and closes it if it still exists. */
   close(seen) {
     const client = () => fitted(fullName(seen), false);
-    return page.act(["Close the connection of ", client(), "? Messages that it has received but not accepted go to the next receiver, or back to their senders."], "Close it", async () => {
+    const question = ["Close the connection of ", client(), `? It comes from ${seen.host} to router `, fitted(seen.router.id, false),
+      ". Messages that it has received but not accepted go to the next receiver, or back to their senders."];
+    return page.act(question, "Close it", async () => {
       // Qpid Dispatch uses the same numbers again after a restart.
       const now = await findConnection(seen.router, seen.identity);
       if (!now || now.host !== seen.host || now.container !== seen.container) return CLOSED;
@@ -133,7 +139,7 @@ function wanted() {
 function navigate() {
   const [view, argument] = wanted();
   if (enterVisit(!view.startsAfresh)) { // notices and questions belong to the page on which they came up
-    say("");
+    if (page.management) say("");
     ask.close();
   }
   if (view !== page.view || argument !== page.argument) {
@@ -141,7 +147,9 @@ function navigate() {
     view.data = null;
     view.looks = 0;
     page.viewProblems = NO_PROBLEMS;
-    show(main, tabs(views, viewName(view)), h("p", { class: "empty" }, "Loading…"));
+  }
+  if (!view.data) {
+    show(main, tabs(views, viewName(view)), h("p", { class: "empty" }, page.management ? "Loading…" : `${view.title}: this page loads when the router answers again.`));
   }
   page.view = view;
   page.argument = argument;
@@ -189,6 +197,7 @@ async function run() {
       const { view } = page;
       page.polled = Promise.all([findProblems(page), page.traffic.poll(page, view.focus?.(page))]);
       await Promise.all([page.polled, load(view)]);
+      page.loadedAt = performance.now();
       await findViewProblems(page);
       await breath();
       menu();
@@ -251,6 +260,7 @@ async function start() {
     let begun = Infinity;
     try {
       page.management = await Management.open(credentials);
+      page.roster = page.management.roster;
       attempts = 0;
       say("");
       begun = performance.now();
@@ -277,10 +287,10 @@ async function start() {
   }
 }
 
-window.addEventListener("popstate", () => page.management && navigate());
+window.addEventListener("popstate", () => page.view && navigate()); // the login form has no view
 // A link to the page that is open starts a new visit, like any other link.
 document.addEventListener("click", (e) => {
-  if (!page.management || e.target.closest("a")?.href !== location.href) return;
+  if (!page.view || e.target.closest("a")?.href !== location.href) return;
   if (e.ctrlKey || e.metaKey || e.shiftKey) return; // the user wants another tab or window
   e.preventDefault();
   history.replaceState(null, "");

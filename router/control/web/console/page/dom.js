@@ -30,6 +30,15 @@ export function fitted(name, unfolds = true) {
     withText(h("span", {}), letters.slice(0, -NAME_TAIL).join(""))), letters.slice(-NAME_TAIL).join(""));
 }
 
+/**
+ * Shortens a very long name within a sentence that must be plain text.
+ * @param {string} name
+ */
+export function shortened(name) {
+  const letters = [...name];
+  return letters.length <= MAX_NAME ? name : [...letters.slice(0, MAX_NAME - NAME_TAIL - 1), "…", ...letters.slice(-NAME_TAIL)].join("");
+}
+
 function withText(element, text) {
   element.append(text);
   return element;
@@ -77,7 +86,30 @@ export const breath = () => new Promise((resolve) => { setTimeout(resolve); });
 export function show(parent, ...children) {
   const wanted = document.createDocumentFragment();
   wanted.append(...nodes(children, parent.localName));
+  const focused = pathToFocus(parent);
   change(parent, wanted);
+  if (focused.length) keepFocus(parent, focused);
+}
+
+/** Returns the element that has the focus, and then its ancestors below parent. */
+function pathToFocus(parent) {
+  const path = [];
+  if (!parent.contains(document.activeElement)) return path;
+  for (let e = document.activeElement; e !== parent; e = e.parentElement) path.push(e);
+  return path;
+}
+
+/**
+ * The browser gives the focus to the body when its element is moved or removed. This returns it to that element, or else to the
+ * first link or button of the nearest ancestor that is left, or else to parent.
+ */
+function keepFocus(parent, [focused, ...ancestors]) {
+  if (document.activeElement === focused) return;
+  const near = ancestors.filter((e) => e.isConnected).flatMap((e) => [...e.querySelectorAll("a[href], button")]);
+  for (const e of [focused, ...near, parent]) {
+    e.focus({ preventScroll: true });
+    if (document.activeElement === e) return;
+  }
 }
 
 function change(old, wanted) {

@@ -1,7 +1,7 @@
 // The links of clients at all routers, with who is behind them and how they are in words.
 
 import { failureText } from "./balance.js";
-import { breath } from "./dom.js";
+import { breath, shortened } from "./dom.js";
 import { betweenRouters, peerKind } from "./peers.js";
 import { oneOf } from "./selection.js";
 import { addressOf, duration, many, number } from "./words.js";
@@ -95,16 +95,17 @@ function condition(l, stuck) {
   const since = l.waitsSeconds ? ` for ${duration(l.waitsSeconds)}` : "";
   const waits = l.waitsSeconds ? `has waited ${duration(l.waitsSeconds)} for` : "waits for";
   if (l.linkDir === "in") {
+    const peer = l.waitsForPeer ? shortened(l.waitsForPeer) : null;
     if (["stream", "receivers", "window"].includes(l.waitsFor) && Object.hasOwn(STREAM, l.streamWaitsFor)) {
-      return { bad: 1, words: `has a large message that ${waits} ${STREAM[l.streamWaitsFor](l.waitsForPeer)}` };
+      return { bad: 1, words: `has a large message that ${waits} ${STREAM[l.streamWaitsFor](peer)}` };
     }
-    if (l.waitReason === "dead-letter") return { bad: 1, words: `${waits} a reader of ${addressOf(l.waitsForAddress)} to accept its dead letters` };
+    if (l.waitReason === "dead-letter") return { bad: 1, words: `${waits} a reader of ${shortened(addressOf(l.waitsForAddress) ?? "")} to accept its dead letters` };
     switch (l.waitsFor) {
-      case "receiver": return { bad: 1, words: l.waitsForPeer?.length ? `${waits} a worker of ${l.waitsForPeer}` : "waits: nobody receives from this address" };
-      case "receivers": return { bad: 1, words: `${waits} ${l.waitsForPeer ?? "a receiver"}` };
+      case "receiver": return { bad: 1, words: peer ? `${waits} a worker of ${peer}` : "waits: nobody receives from this address" };
+      case "receivers": return { bad: 1, words: `${waits} ${peer ?? "a receiver"}` };
       case "rate": return { bad: 1, words: "is slowed by its user's rate limit (maxMessagesPerSecond)" };
       case undefined: case null: break;
-      default: return { bad: 1, words: `${waits} ${l.waitsForPeer ?? l.waitsFor}` };
+      default: return { bad: 1, words: `${waits} ${peer ?? l.waitsFor}` };
     }
     return { bad: 0, words: l.creditAvailable ? `may send ${many(l.creditAvailable, "message")}` : "has no credit at the moment" };
   }

@@ -27,7 +27,11 @@ export function showMenu(views, current, problems) {
     open = value;
     showMenu(views, current, problems);
   };
-  const entry = (/** @type {string} */ name) => h("a", { href: `#/${name}`, "aria-current": name === selected && "page", onclick: () => setOpen(false) },
+  const follow = () => {
+    if (open) document.getElementById("main")?.focus({ preventScroll: true }); // the entry is about to be hidden
+    setOpen(false);
+  };
+  const entry = (/** @type {string} */ name) => h("a", { href: `#/${name}`, "aria-current": name === selected && "page", onclick: follow },
     name === CONFIGURATION[0] ? "Configuration" : views[name].title,
     name === "problems" && problems > 0 && h("span", { class: "badge", "aria-label": many(problems, "problem") }, `${problems}`));
   show(document.querySelector("header nav"),

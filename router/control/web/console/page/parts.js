@@ -11,7 +11,7 @@ import { bytes, number, rate } from "./words.js";
 /** @typedef {import("./types.js").Page} Page */
 
 /** @type {(view: string, argument: string) => string} */
-export const viewURL = (view, argument) => `#/${view}/${encodeURIComponent(argument)}`;
+export const viewURL = (view, argument) => (argument ? `#/${view}/${encodeURIComponent(argument)}` : `#/${view}`);
 
 /**
  * @param {string} view
@@ -107,7 +107,7 @@ export function listView({ title, about, type, empty, guide, columns, sort, sear
     },
     render: ({ found, missing, omitted }, page) => [
       h("h1", {}, title), h("p", { class: "quiet" }, about, " ", linkTo("guide", guide, "Learn more")),
-      found.length || table.text ? [table.search(page, `Search ${title.toLowerCase()}`), table.render(found, page, omitted)] : h("p", { class: "card empty" }, empty),
+      found.length || table.text || table.isLoading(page) ? [table.search(page, `Search ${title.toLowerCase()}`), table.render(found, page, omitted)] : h("p", { class: "card empty" }, empty),
       missingNote(missing),
     ],
   };

@@ -46,6 +46,8 @@ export class RouterSearch {
   #loadsLeft = SAMPLE_LOADS;
   /** @type {string[]} */
   #labels = [];
+  /** When the routers were first asked for the current words, by performance.now. */
+  #askedAt = Infinity;
 
   /** @param {string} text */
   constructor(text) {
@@ -57,8 +59,22 @@ export class RouterSearch {
     return this.#state === "sampling" || this.#labels.length > 0;
   }
 
+  /** Whether the sample is too young to show that nothing matches. A row gets its state with its second load. */
+  get inconclusive() {
+    return this.#state === "sampling" && this.#loadsLeft > SAMPLE_LOADS - 2;
+  }
+
+  /**
+   * Reports whether the rows of a load are the answer to the current words.
+   * @param {number} loadedAt when that load ended
+   */
+  isAnswered(loadedAt) {
+    return loadedAt > this.#askedAt;
+  }
+
   /** Returns the words for the next load. */
   next() {
+    this.#askedAt = Math.min(this.#askedAt, performance.now());
     if (this.#state === "new") this.#state = "asked";
     else if (this.#state === "empty") this.#state = "sampling";
     else if (this.#state === "sampling" && --this.#loadsLeft === 0) this.#state = "decided";
@@ -66,22 +82,24 @@ export class RouterSearch {
   }
 
   /**
-   * Takes note of the rows that are drawn, and reports whether the list should be loaded again at once.
+   * Takes note of the routers' answer, and reports whether the list should be loaded again at once.
    * @param {Entity[]} rows
    * @param {boolean} found Whether any of them matches.
    * @param {Column[]} labelColumns those that routers cannot search
    */
   observe(rows, found, labelColumns) {
-    if (this.#state === "asked" || this.#state === "empty") {
-      const before = this.#state;
-      this.#state = found ? "asked" : "empty"; // a drawing may come before the routers' answer
-      return before === "asked" && !found;
-    }
+    if (this.#state === "asked" && !found) return this.#askAgain("empty");
     if (this.#state !== "sampling") return false;
     if (found) this.#loadsLeft = SAMPLE_LOADS;
     const shown = new Set(rows.flatMap((r) => searchText(labelColumns, r).split(/[\s,:()]+/)));
     this.#labels = wordsOf(this.text).filter((w) => /^\p{L}/u.test(w) && shown.has(w));
-    if (this.#labels.length) this.#state = "decided";
-    return this.#labels.length > 0;
+    return this.#labels.length > 0 && this.#askAgain("decided");
+  }
+
+  /** @param {"empty" | "decided"} state */
+  #askAgain(state) {
+    this.#state = state;
+    this.#askedAt = Infinity;
+    return true;
   }
 }

@@ -88,6 +88,11 @@ export class Table {
     if (page.management?.sizes.long(this.type)) this.reload = setTimeout(() => page.refresh(), TYPING);
   }
 
+  /** Reports whether the routers have yet to answer the search of a long list. */
+  isLoading(page) {
+    return Boolean(page.management?.sizes.long(this.type)) && !this.#routerSearch.isAnswered(page.loadedAt);
+  }
+
   search(page, label) {
     return searchBox(label, this.text, (text) => this.#change({ text, most: FIRST }, page));
   }
@@ -96,7 +101,7 @@ export class Table {
   render(rows, page, omitted = 0) {
     const words = wordsOf(this.text), { descending, most } = this.#settings;
     const found = words.length ? rows.filter((r) => matches(this.columns, r, words)) : rows;
-    if (words.length && page.management?.sizes.long(this.type)) {
+    if (words.length && page.management?.sizes.long(this.type) && !this.isLoading(page)) {
       const reload = this.#routerSearch.observe(rows, found.length > 0, this.columns.filter((c) => !this.#isNameColumn(c)));
       if (reload) page.refresh();
     }
@@ -117,6 +122,7 @@ export class Table {
 
   /** Says how many rows there are, and what the search could not cover. */
   #count({ rows, found, shown, omitted }, page) {
+    if (this.isLoading(page) || (!found && this.#routerSearch.inconclusive)) return "Loading…";
     const words = wordsOf(this.text), long = page.management?.sizes.long(this.type);
     const total = this.#routerSearch.partial ? found : found + omitted;
     const parts = [];

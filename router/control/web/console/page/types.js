@@ -9,7 +9,8 @@
  * @typedef {object} Page
  * @property {import("./management.js").Management} management
  * @property {import("./traffic.js").Traffic} traffic
- * @property {Router[]} routers
+ * @property {Router[]} routers The page's own router is the first.
+ * @property {Entity[]} stopped the routers that have shut down
  * @property {Entity[]} problems one for each cause
  * @property {Entity[]} reports the problems of all routers
  * @property {Triage} meshProblems the cards for all problems
@@ -18,6 +19,7 @@
  * @property {(View<any> & {data?: unknown}) | null} view
  * @property {string} argument What follows the view's name in the URL.
  * @property {Promise<unknown>} polled Resolves when problems and traffic are up to date.
+ * @property {number} loadedAt When the last load of the view and the traffic ended, by performance.now.
  * @property {() => void} draw
  * @property {(connection: Entity) => Promise<void>} close
  * @property {(router: Router, identity: string) => Promise<void>} closeByNumber

@@ -58,16 +58,16 @@ export class Graph {
    * @param {Answer[]} answers
    * @param {Page} page
    */
-  constructor(answers, { reports, traffic, management }) {
+  constructor(answers, { reports, traffic, stopped, routers }) {
     for (const p of reports) {
       if (p.kind === "lost-router") flag(this.#node(p.subject, p.text.startsWith("edge ") ? "edge" : "interior"), "severe", `lost since ${clock(p.since)}`);
     }
-    for (const r of management.roster.stopped) {
+    for (const r of stopped) {
       Object.assign(this.#node(r.id, r.edge ? "edge" : "interior"), { stopped: true, level: "mild", state: `stopped ${clock(r.since)}` });
     }
     for (const { router, result } of answers) {
       const node = this.#node(router.id, router.edge ? "edge" : "interior");
-      node.here = router.id === management.self;
+      node.here = router.id === routers[0].id;
       if (!result && !node.stopped) flag(node, "severe", router.unreachable ? "unreachable" : "does not answer");
     }
     for (const c of traffic.connections) if (c.role !== "normal" && c.container) this.#addConnection(c, traffic.history);

@@ -48,7 +48,7 @@ const busiest = (addresses) => addresses.filter((a) => a.waiting || a.unsettled 
   .sort((a, b) => Math.floor(b.wait.seconds) - Math.floor(a.wait.seconds) || throughput(b) - throughput(a)).slice(0, SHOWN);
 
 /** @param {import("../types.js").Page} page */
-function verdict({ meshProblems: problems, unanswered, traffic, management: { roster: { stopped } } }) {
+function verdict({ meshProblems: problems, unanswered, traffic, stopped }) {
   if (problems.cards.length) return many(problemCount(problems), problems.failed ? "problem report" : "problem");
   if (stopped.length) return many(stopped.length, "router has stopped", "routers have stopped");
   return unanswered || traffic.missing.length ? "Not all routers answer" : "No problems found";
@@ -75,7 +75,7 @@ export default {
       h("p", { class: "quiet" }, `${many(page.routers.filter((r) => !r.unreachable).length, "router")}, ${many(connections, "connection")}`),
       missingNote(traffic.incomplete),
       problemList(page.meshProblems, page),
-      stoppedList(page.management.roster.stopped, page),
+      stoppedList(page.stopped, page),
       busy.length > 0 && [h("h2", {}, "Busiest addresses"), busyTable.render(busy, page)],
       balanceCard(traffic, "mesh", [
         failing.length > 0 && [h("h3", {}, "Failed and discarded messages"), failureTable.render(failing, page)],

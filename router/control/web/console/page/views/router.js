@@ -55,7 +55,7 @@ export default {
     const id = page.argument, { history } = page.traffic;
     const head = [h("p", { class: "back" }, linkTo("mesh", "", "← Mesh")), h("h1", {}, `Router ${id}`)];
     const problems = problemList(page.viewProblems, page);
-    const stopped = page.management.roster.stopped.filter((r) => r.id === id);
+    const stopped = page.stopped.filter((r) => r.id === id);
     if (stopped.length) return [head, stoppedList(stopped, page)];
     if (!self) return [head, h("p", { class: "card empty" }, "This router cannot be reached."), problems];
     return [

@@ -1,4 +1,4 @@
-import { h } from "../dom.js";
+import { fitted, h } from "../dom.js";
 import { linkTo, listView, peerLink } from "../parts.js";
 import { fullName } from "../peers.js";
 import { MAX_ROWS, oneOf } from "../selection.js";
@@ -89,7 +89,7 @@ function kindOf(s) {
 export const subscriptionColumns = [
   { title: "Address", order: ["address"], value: (s) => s.address, show: (s) => linkTo("addresses", s.address) },
   { title: "Kind", order: ["kind", "lifetime"], value: kindOf },
-  { title: "Subscriber", order: ["share", "container"], value: (s) => s.share ?? fullName(s.client), show: (s) => s.share ?? peerLink(s.connection, s.client) },
+  { title: "Subscriber", order: ["share", "container"], value: (s) => s.share ?? fullName(s.client), show: (s) => (s.share ? fitted(s.share) : peerLink(s.connection, s.client)) },
   { title: "Filter", order: ["filter"], value: (s) => s.filter, show: (s) => [s.filter && h("code", {}, s.filter), s.noLocal ? " no-local" : !s.filter && "–"] },
   { title: "Receivers", order: ["receiverCount"], value: (s) => s.receiverCount, numeric: true },
   { title: "Matched", order: ["matchedCount"], value: (s) => s.matchedCount, numeric: true },

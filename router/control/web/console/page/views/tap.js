@@ -1,7 +1,7 @@
 // Live messages of an address. The router checks the permission, as for "sluice tap".
 
 import { symbol } from "../amqp.js";
-import { h } from "../dom.js";
+import { fitted, h, shortened } from "../dom.js";
 import { fields, readMessage } from "../message.js";
 import { linkTo } from "../parts.js";
 import { fullName } from "../peers.js";
@@ -60,7 +60,7 @@ export function tapResults() {
     h("div", { class: "tap-status" },
       t.error && h("p", { class: "wrong", role: "alert" }, t.error),
       tapped.length > 0 && h("p", { class: "quiet" },
-        `${t.running ? "Tapping" : "Tapped"} ${t.address} at ${tapped.length > 8 ? many(tapped.length, "router") : tapped.map((r) => r.router).sort().join(", ")}. `,
+        `${t.running ? "Tapping" : "Tapped"} ${shortened(t.address)} at ${tapped.length > 8 ? many(tapped.length, "router") : tapped.map((r) => r.router).sort().join(", ")}. `,
         `${number(t.shown)} shown, ${number(t.skipped)} skipped.`),
       routers.filter((r) => r.state !== "tapped").map((r) => h("p", { class: "mild" }, `Router ${r.router} is not tapped, and routers behind it may be missing: ${r.reason}.`)),
       routers.some((r) => r.link_routes) && h("p", { class: "mild" }, "A link route may apply here, and link-routed messages are not shown."),
@@ -85,7 +85,7 @@ function item(m) {
   ];
   const outcome = m.counted_as ?? m.outcome;
   return h("li", { key: m.key, class: "card" },
-    h("p", {}, h("strong", {}, m.address), h("span", { class: `pill ${LEVELS[outcome] ?? "mild"}` }, outcome),
+    h("p", {}, h("strong", {}, fitted(m.address)), h("span", { class: `pill ${LEVELS[outcome] ?? "mild"}` }, outcome),
       h("span", { class: "quiet" }, `${new Date(m.time).toLocaleTimeString("en-GB")}${latency} · ${bytes(m.size)}`)),
     fields([...facts, ...m.failure], m.headers),
     h("pre", {}, m.undecoded && h("span", { class: "quiet" }, "[AMQP encoding] "), m.body, m.truncated && h("span", { class: "quiet" }, " [truncated]")));

@@ -58,6 +58,43 @@ func TestStoppedRoutersStayOnTheMap(t *testing.T) {
 	b.WaitFor("No problems found", "3 routers")
 }
 
+func TestCutOffEdgeRouterOnTheMap(t *testing.T) {
+	const failing = "[...document.querySelectorAll('.line.failing')].map((e) => JSON.parse(e.key).join('-')).join()"
+	const red = "[...document.querySelectorAll('.node.severe .name')].map((e) => e.textContent).sort().join()"
+	plan := harness.Pair().WithEdge("E", "B")
+	plan.Self = "shutdownTimeoutSeconds: 1"
+	m := harness.StartMesh(t, plan)
+	m.WaitTrunks()
+	atE, atA := browser.Open(t, page(m.Router("E"))+"#/mesh"), browser.Open(t, page(m.Router("A"))+"#/mesh")
+	healthy := func() {
+		t.Helper()
+		for _, b := range []*browser.Page{atE, atA} {
+			b.WaitFor("A\tconnected", "B\tconnected", "E\tconnected")
+			waitValue(t, b, failing, "")
+		}
+	}
+	healthy()
+	m.Router("B").Stop()
+	atA.WaitFor("B\tstopped", "E\tcut off")
+	waitValue(t, atA, failing, "B-E")
+	atBothWidths(t, atA, "cut-off-at-interior")
+	atE.WaitFor("E\tno uplink")
+	atE.Do(chromedp.Reload()) // the router knows it, not only the page
+	atE.WaitFor("E\tno uplink", "B\tunreachable", "Data from the rest of the mesh is unavailable")
+	waitValue(t, atE, failing, "B-E")
+	waitValue(t, atE, red, "B,E")
+	atBothWidths(t, atE, "cut-off-at-edge")
+	m.Start("B")
+	healthy()
+
+	// After a restart, the edge router knows only the address of its interior router.
+	m.Router("B").Kill()
+	m.Router("E").Kill()
+	m.Start("E")
+	atE.WaitFor("E\tno uplink", "127.0.0.1:")
+	waitValue(t, atE, "document.querySelectorAll('.line.failing').length", 1)
+}
+
 func TestRestartOfAnEdgeRouterLeavesNoCard(t *testing.T) {
 	m := harness.StartMesh(t, harness.Pair().WithEdge("E", "B"))
 	m.WaitTrunks()

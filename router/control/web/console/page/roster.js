@@ -7,6 +7,8 @@ import { oneOf } from "./selection.js";
 
 /** For how many milliseconds a router must keep failing to count as silent. A restart fails only the requests of that moment. */
 const SILENT_AFTER = 5000;
+/** For how many milliseconds an edge router is remembered after it has lost its uplinks. Their routers may be about to stop. */
+const UPLINK_MEMORY = 60_000;
 
 export class Roster {
   /** @type {Entity[]} The entities "stoppedRouter", one for each router that is not listed. */
@@ -23,6 +25,8 @@ export class Roster {
   #absent = { stopped: [], unreachable: [] };
   /** @type {Map<string, number>} By ID, when the first of a router's consecutive failures happened. */
   #failing = new Map();
+  /** @type {Map<string, {uplinks: string[], seen: number}>} By ID, the interior routers at which each edge router was last seen. */
+  #edges = new Map();
 
   /** @param {import("./management.js").Management} management */
   constructor(management) {
@@ -48,9 +52,26 @@ export class Roster {
     for (const id of unreachable) {
       if (absent.has(id)) routers.push({ id, edge: this.#listed.find((r) => r.id === id)?.edge, unreachable: true });
     }
+    routers.push(...this.#stranded(routers, absent));
     this.stopped = stopped.filter((r) => absent.has(r.id) && !unreachable.includes(r.id));
     this.#listed = routers;
     return routers;
+  }
+
+  /**
+   * Returns the edge routers whose interior routers are all absent. No router that answers knows them.
+   * @param {Router[]} listed
+   * @param {Set<string>} absent
+   * @returns {Router[]}
+   */
+  #stranded(listed, absent) {
+    const ids = new Set(listed.map((r) => r.id)), stranded = [];
+    for (const [id, { uplinks, seen }] of this.#edges) {
+      if (ids.has(id)) continue;
+      if (!absent.has(id) && uplinks.every((uplink) => absent.has(uplink))) stranded.push({ id, edge: true, unreachable: true, uplinks });
+      else if (absent.has(id) || performance.now() - seen > UPLINK_MEMORY) this.#edges.delete(id);
+    }
+    return stranded;
   }
 
   /** Reports whether a router has stopped, is out of reach, or has returned since the last call. The list is outdated then. */
@@ -85,19 +106,22 @@ export class Roster {
     const ask = async (routers, type, names, selection) => {
       const answers = await m.each(routers, (r) => m.query(r, type, names, selection));
       if (answers.some((a) => a.error)) complete = false;
-      return answers.flatMap(({ result }) => result ?? []);
+      return answers.flatMap(({ router, result }) => result?.map((row) => ({ ...row, router })) ?? []);
     };
     /** @param {Router[]} routers */
-    const edgePeers = async (routers) => (await ask(routers, "connection", ["container", "role"], { where: [oneOf("role", ["edge"])] }))
-      .filter((c) => c.role === "edge" && c.container).map((c) => c.container);
+    const edgeConnections = async (routers) => (await ask(routers, "connection", ["container", "role"], { where: [oneOf("role", ["edge"])] }))
+      .filter((c) => c.role === "edge" && c.container);
     /** @type {(ids: string[], edge: boolean) => Router[]} */
     const others = (ids, edge) => [...new Set(ids)].filter((id) => id !== here.id).map((id) => ({ id, edge }));
 
-    const nearest = this.#mode === "interior" ? [here] : others(here.edge ? await edgePeers([here]) : [], false);
+    const nearest = this.#mode === "interior" ? [here] : others(here.edge ? (await edgeConnections([here])).map((c) => c.container) : [], false);
     this.cutOff = here.edge && complete && !nearest.length;
     const interior = [here, ...others((await ask(nearest, "router.node", ["id"])).map((n) => n.id), false)];
-    const edges = others(await edgePeers(interior.filter((r) => !r.edge)), true);
-    return { routers: [...interior, ...edges], complete };
+    /** @type {Map<string, string[]>} */
+    const edges = new Map();
+    for (const c of await edgeConnections(interior.filter((r) => !r.edge))) edges.set(c.container, [...edges.get(c.container) ?? [], c.router.id]);
+    for (const [id, uplinks] of edges) this.#edges.set(id, { uplinks: [...new Set(uplinks)], seen: performance.now() });
+    return { routers: [...interior, ...others([...edges.keys()], true)], complete };
   }
 
   /**

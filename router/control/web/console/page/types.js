@@ -1,7 +1,7 @@
 // Types that the modules share. Browsers never load this file.
 
 /** @typedef {Record<string, any>} Entity The attributes of a management entity. */
-/** @typedef {{id: string, edge?: boolean, unreachable?: boolean}} Router */
+/** @typedef {{id: string, edge?: boolean, unreachable?: boolean, uplinks?: string[]}} Router An edge router that is cut off has its last uplinks. */
 /** @typedef {"good" | "quiet" | "mild" | "severe"} Level */
 /** @typedef {Node | string | false | null | undefined | unknown[]} Content */
 

@@ -88,7 +88,7 @@ function drawEdge(e, line, busiest) {
 
 /** @param {Entity} e */
 function describe({ a, b, failing, label, forward, backward, bytesPerSecond, cost }) {
-  if (failing) return `connector ${failing} cannot connect`;
+  if (failing) return failing;
   if (label != null) return `${a.id} – ${b.id} ${label}`;
   return `${a.id} → ${b.id}: ${rate(forward)}\n${b.id} → ${a.id}: ${rate(backward)}\n${bytes(bytesPerSecond)}/s${cost ? `, cost ${cost}` : ""}`;
 }

@@ -21,7 +21,7 @@ export async function loadMesh(page) {
   const m = page.management;
   /** @type {Answer[]} */
   const answers = await m.each(page.routers, async (r) => ({
-    connectors: await m.query(r, "connector", ["name", "role", "remoteContainer"]),
+    connectors: await m.query(r, "connector", ["name", "role", "remoteContainer", "host", "port"]),
     nodes: r.edge ? [] : await m.query(r, "router.node", ["id", "cost", "nextHop"]),
   }));
   await page.polled; // Flows needs a moment without other requests of this page
@@ -68,13 +68,19 @@ export class Graph {
     for (const { router, result } of answers) {
       const node = this.#node(router.id, router.edge ? "edge" : "interior");
       node.here = router.id === routers[0].id;
+      if (router.uplinks) flag(node, "severe", "cut off", "its interior routers are gone");
       if (!result && !node.stopped) flag(node, "severe", router.unreachable ? "unreachable" : "does not answer");
     }
+    for (const { router } of answers) for (const uplink of router.uplinks ?? []) this.#failingEdge(router.id, uplink, "the uplink is down");
     for (const c of traffic.connections) if (c.role !== "normal" && c.container) this.#addConnection(c, traffic.history);
+    const uplinked = new Set(traffic.connections.filter((c) => c.role === "edge" && c.container).map((c) => c.router.id));
     for (const { router, result } of answers) {
       if (!result) continue;
       const own = reports.filter((p) => p.router.id === router.id);
       for (const n of result.nodes) if (!n.nextHop && n.cost != null) this.#edge(router.id, n.id, { cost: n.cost });
+      // Any other edge router has answered through an uplink.
+      const cutOff = router.edge && router.id === routers[0].id && !traffic.missing.includes(router.id) && !uplinked.has(router.id);
+      if (cutOff) this.#addFailingUplinks(router.id, result.connectors);
       this.#addFailingConnectors(router.id, result.connectors, own);
       this.#addBlockedBrokers(router.id, result.links ?? [], own);
     }
@@ -109,8 +115,32 @@ export class Graph {
         continue;
       }
       if (!this.nodes.has(peer)) flag(this.#node(peer, broker ? "broker" : "interior"), "severe", "unreachable");
-      this.#edge(id, peer, { failing: p.subject, forward: 0, backward: 0 });
+      this.#failingEdge(id, peer, `connector ${p.subject} cannot connect`);
     }
+  }
+
+  /**
+   * Marks an edge router that has no uplink. It reports no failing connector if its interior router has shut down cleanly.
+   * @param {string} id
+   * @param {Entity[]} connectors
+   */
+  #addFailingUplinks(id, connectors) {
+    flag(this.#node(id), "severe", "no uplink", "it reaches only its own clients");
+    for (const c of connectors.filter(({ role }) => role === "edge")) {
+      const peer = this.#node(c.remoteContainer ?? `${c.host}:${c.port}`);
+      if (!c.remoteContainer) peer.href = null;
+      if (!peer.stopped) flag(peer, "severe", "unreachable");
+      this.#failingEdge(id, peer.id, "the uplink is down");
+    }
+  }
+
+  /**
+   * @param {string} from
+   * @param {string} to
+   * @param {string} failing the reason
+   */
+  #failingEdge(from, to, failing) {
+    this.#edge(from, to, { failing, forward: 0, backward: 0 });
   }
 
   /**

@@ -1,7 +1,7 @@
 import { h } from "../dom.js";
 import { KINDS, drawMap } from "../map/draw.js";
 import { Graph, loadMesh } from "../map/graph.js";
-import { pill, stateColumn } from "../parts.js";
+import { missingNote, pill, stateColumn } from "../parts.js";
 import { Table } from "../table.js";
 import { rate } from "../words.js";
 
@@ -28,6 +28,7 @@ export default {
     return [
       h("h1", {}, "Mesh"),
       h("p", { class: "legend quiet" }, Object.entries(LEGEND).map(([name, text]) => h("span", { class: name }, text))),
+      missingNote(page.traffic.missing),
       drawMap(graph),
       table.render(nodes.map((n) => nodeRow(n, edges, page.traffic)), page),
     ];
@@ -42,7 +43,7 @@ export default {
 function nodeRow(n, edges, traffic) {
   const neighbours = edges.filter((e) => !e.failing && (e.a === n || e.b === n)).map((e) => neighbour(e, n)).sort().join(", ");
   const row = { ...n, key: n.id, neighbours, state: n.state ?? "connected" };
-  if (n.level === "severe" || n.stopped || n.kind === "broker") return row;
+  if ((n.level === "severe" && !n.here) || n.stopped || n.kind === "broker") return row;
   return { ...row, clients: traffic.clients(n.id), sent: traffic.history.rate(`router/${n.id}`, "fromClients"), delivered: traffic.history.rate(`router/${n.id}`, "toClients") };
 }
 

@@ -1,14 +1,19 @@
 package console
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	goamqp "github.com/Azure/go-amqp"
 
 	"sluice/tests/harness"
 	"sluice/tests/harness/browser"
 	"sluice/tests/harness/rig"
+	"sluice/tests/raw"
 )
 
 // startWithUser starts a router whose clients must log in as billing, with the password "secret".
@@ -41,6 +46,44 @@ func TestClientsAreNamedByUser(t *testing.T) {
 	}
 	b.Click("billing")
 	b.WaitFor("billing\nClose", "Container ID\nsluice-receive-")
+}
+
+func TestRateLimitOfAnAnonymousLinkNamesItsUser(t *testing.T) {
+	users := filepath.Join(t.TempDir(), "users")
+	rig.Must(t, os.WriteFile(users, []byte("billing:{plain}secret\n"), 0o600))
+	const rights = "remoteHosts: *\n sources: *\n targets: *\n allowDynamicSource: yes\n allowAnonymousSender: yes\n"
+	r := harness.Start(t, harness.Listeners("authenticatePeer: no\nallowInsecure: yes\nsaslMechanisms: PLAIN ANONYMOUS\nsaslUsersFile: "+users,
+		"policy {\n enableVhostPolicy: yes\n}\nvhost {\n hostname: $default\n groups: {\n"+
+			" slow: {\n users: billing\n maxMessagesPerSecond: 20\n "+rights+"}\n others: {\n users: anonymous\n "+
+			strings.Replace(rights, "targets: *", "targets: *, $management", 1)+"}\n }\n}\n"))
+	s := rig.Session(t, r.Addr())
+	rig.Receiver(t, s, "orders", raw.ReceiverOptions{Credit: 100})
+	rig.Receiver(t, s, "quiet", raw.ReceiverOptions{Credit: 100})
+	conn, err := goamqp.Dial(t.Context(), r.URL(), &goamqp.ConnOptions{SASLType: goamqp.SASLTypePlain("billing", "secret")})
+	rig.Must(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	session, err := conn.NewSession(t.Context(), nil)
+	rig.Must(t, err)
+	out, err := session.NewSender(t.Context(), "", nil)
+	rig.Must(t, err)
+	sending, stop := context.WithCancel(t.Context())
+	defer stop()
+	go func() {
+		for sending.Err() == nil {
+			_, _ = out.SendWithReceipt(sending, &goamqp.Message{Properties: &goamqp.MessageProperties{To: new("orders")}, Value: "tea"}, nil)
+		}
+	}()
+
+	b := browser.Open(t, page(r)+"#/addresses")
+	b.WaitFor("orders\tMay be rate-limited", "quiet\tIdle")
+	b.Click("orders")
+	b.WaitFor("maxMessagesPerSecond slows those of user billing.")
+	atBothWidths(t, b, "rate-limited-address")
+	openView(b, "users")
+	b.WaitFor("billing\tPLAIN\t1\t1\ttest\tslows 1 sender")
+	atBothWidths(t, b, "rate-limited-user")
+	stop()
+	b.WaitGone("slows")
 }
 
 func TestRefusals(t *testing.T) {

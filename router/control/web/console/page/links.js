@@ -4,7 +4,7 @@ import { failureText } from "./balance.js";
 import { breath, shortened } from "./dom.js";
 import { betweenRouters, peerKind } from "./peers.js";
 import { oneOf } from "./selection.js";
-import { addressOf, duration, many, number } from "./words.js";
+import { Rates, addressOf, duration, many, number } from "./words.js";
 
 const LINK = ["identity", "linkName", "linkType", "linkDir", "owningAddr", "connectionId", "peer", "trafficAddress", "deliveryCount", "creditAvailable", "capacity", "undeliveredCount", "unsettledCount",
   "oldestUnsettledSeconds", "zeroCreditSeconds", "waitsFor", "waitsForAddress", "waitsForPeer", "waitsSeconds", "streamWaitsFor",
@@ -15,13 +15,14 @@ const CONNECTION = ["identity", "container", "host", "user", "role"];
  * Returns the links of clients and brokers, those of one address with the receivers of some patterns, or all links of one connection.
  * @param {import("./types.js").Page} page
  * @param {import("./words.js").Rates} rates
- * @param {{routers?: import("./types.js").Router[], address?: string, patterns?: string[], connection?: string, selection?: import("./selection.js").Selection}} only
+ * @param {{routers?: import("./types.js").Router[], address?: string, patterns?: string[], connection?: string, waitReason?: string, selection?: import("./selection.js").Selection}} only
  */
 export async function loadLinks(page, rates, only = {}) {
   const m = page.management;
   const where = [];
   if (only.address) where.push({ attributes: ["trafficAddress", "owningAddr"], in: [only.address, ...only.patterns ?? []] });
   if (only.connection) where.push(oneOf("connectionId", [only.connection.slice(only.connection.lastIndexOf("/") + 1)]));
+  if (only.waitReason) where.push(oneOf("waitReason", [only.waitReason]));
   const answers = await m.each(only.routers ?? page.routers, async (router) => {
     const links = await m.query(router, "router.link", LINK, { ...only.selection, where });
     const theirs = links.listed == null ? [] : [oneOf("identity", new Set(links.map((l) => l.connectionId)))];
@@ -40,7 +41,7 @@ export async function loadLinks(page, rates, only = {}) {
     for (const l of links) {
       if (++n % 1000 === 0) await breath();
       const c = by.get(`${l.connectionId}`), connection = `${router.id}/${l.connectionId}`;
-      if (!c) continue;
+      if (!c || (only.waitReason && l.waitReason !== only.waitReason)) continue;
       const address = l.trafficAddress ?? addressOf(l.owningAddr) ?? (l.peer ? l.owningAddr : null);
       if (only.connection ? only.connection !== connection : betweenRouters(c) || (address == null && l.owningAddr)) continue;
       const subscribes = l.linkDir === "out" && only.patterns?.includes(address);
@@ -55,6 +56,14 @@ export async function loadLinks(page, rates, only = {}) {
   }
   return all;
 }
+
+/**
+ * Returns the senders that their user's maxMessagesPerSecond slows down.
+ * @param {import("./types.js").Page} page
+ * @param {import("./types.js").Router[]} routers
+ * @returns {Promise<import("./types.js").Entity[]>}
+ */
+export const rateLimitedLinks = (page, routers) => loadLinks(page, new Rates(), { routers, waitReason: "rate-limit" });
 
 /**
  * Says which receiver of an address with singleActive gets the messages.

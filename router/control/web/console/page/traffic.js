@@ -3,9 +3,10 @@
 import { BALANCE, OUTCOMES, lastFailure } from "./balance.js";
 import { Deltas, History, MAX_INTERVAL } from "./history.js";
 import { ADDRESS, LINK, deriveTraffic } from "./dispatch.js";
-import { peerKind } from "./peers.js";
+import { rateLimitedLinks } from "./links.js";
+import { peerKind, userOf } from "./peers.js";
 import { MAX_ROWS, oneOf } from "./selection.js";
-import { wildcardIndex } from "./wildcards.js";
+import { isPattern, topicOf, wildcardIndex } from "./wildcards.js";
 import { addressOf, number } from "./words.js";
 
 /** @typedef {import("./types.js").Entity} Entity */
@@ -35,6 +36,12 @@ const MAX_NAMES = 64_000;
 
 /** @param {Rows} rows */
 const isPartial = (rows) => rows.length < (rows.listed ?? 0);
+
+/** @param {Entity} row with the increases of its counters */
+function isSentAnonymously(row) {
+  if (!row.fromClients || row.senders || row.dynamic) return false;
+  return topicOf(row.address) === row.address && !isPattern(row.address); // a subscription counts its topics' messages again
+}
 
 /**
  * @param {string} name
@@ -75,6 +82,8 @@ export class Traffic {
   #unlisted = new Map();
   /** @type {Map<string, {addresses: Deltas, connections: Deltas}>} */
   #deltas = new Map();
+  /** @type {Map<string, Entity[]>} By router, the addresses to which only anonymous senders have just sent there. */
+  #sentAnonymously = new Map();
   #due = 0;
   #focus = "";
 
@@ -91,6 +100,7 @@ export class Traffic {
     const results = await m.each(page.routers, (/** @type {Router} */ r) => this.#read(page, r, focus));
     const answers = results.flatMap(({ result }) => result ?? []);
     const complete = await completeSums(page, answers), wildcardsOf = wildcardIndex(await patternRows(page, answers));
+    const slowed = await rateLimitedLinks(page, page.routers.filter((r) => this.#sentAnonymously.has(r.id)));
     this.#due = at + (refocused ? 900 : Math.min(Math.max(900, 5 * (performance.now() - at)), MAX_INTERVAL / 4));
     this.missing = [...results.filter(({ result }) => !result).map(({ router }) => router.id), ...m.roster.cutOff ? ["the rest of the mesh"] : []];
     const truncated = answers.filter((a) => a.connections.cut || a.addresses.cut || a.addresses.totals?.incomplete || a.links?.cut);
@@ -99,6 +109,7 @@ export class Traffic {
     this.history.next(at, [...partial ? ["address/"] : [], ...answers.filter((a) => isPartial(a.connections)).map((a) => `connection/${a.router.id}/`)]);
     this.addresses = new Map();
     this.balances = new Map();
+    this.#sentAnonymously = new Map();
     this.withoutBalance = answers.filter((a) => a.addresses.totals?.accepted == null).map((a) => a.router.id);
     this.#deltas = new Map(answers.map(({ router: { id } }) => [id, this.#deltas.get(id) ?? { addresses: new Deltas(), connections: new Deltas() }]));
     this.#unlisted = new Map(answers.map(({ router, connections: c }) => [router.id, c.listed == null ? 0 : c.listed - c.length]));
@@ -108,6 +119,7 @@ export class Traffic {
       this.#addBalances(answer); // before the counters become increases
       this.#addAddresses(answer, complete);
     }
+    this.#addSlowedUsers(slowed);
     const value = Math.max(this.addresses.size, ...answers.map((a) => a.addresses.listed ?? 0));
     this.addressCount = { value, exact: !partial || answers.length === 1 };
     this.omitted = Math.max(0, ...answers.map((a) => a.addresses.omitted ?? 0));
@@ -168,7 +180,7 @@ export class Traffic {
    */
   #addAddresses({ router, connections, addresses, links }, complete) {
     const deltas = this.#deltas.get(router.id)?.addresses ?? new Deltas(), { totals } = addresses;
-    const whole = ["mesh", `router/${router.id}`];
+    const whole = ["mesh", `router/${router.id}`], anonymous = [];
     deltas.next(isPartial(addresses));
     if (!links) for (const a of totals ? [totals, ...addresses] : addresses) for (const name of COUNTERS) a[name] = deltas.of(`${name} ${a.address ?? ""}`, a[name]);
     if (totals) this.#record(whole, totals);
@@ -182,6 +194,7 @@ export class Traffic {
       // A job is retried by the settings of its sender's router. Qpid Dispatch reports neither those nor paused jobs.
       if (row.workQueueSettings && (row.waiting || row.senders || !sum.workQueue)) sum.workQueue = row.workQueueSettings;
       if (!row.workQueueSettings && (row.distribution || row.senders)) sum.ordinarySomewhere = true;
+      if (!links && isSentAnonymously(row)) anonymous.push(sum);
       if (row.storedJobs || (row.workQueueSettings?.acceptWhen === "stored" && (row.senders || row.full))) {
         (sum.disks ??= []).push({ router: router.id, jobs: row.storedJobs, bytes: row.storedBytes, full: row.full });
       }
@@ -191,6 +204,19 @@ export class Traffic {
       if (row.lastFailure && (row.failedAttempts || !sum.lastFailure)) sum.lastFailure = lastFailure(row);
       if (deltas.knows(`fromClients ${row.address}`)) this.history.observe(`address/${row.address}`);
       this.#record([`address/${row.address}`], row);
+    }
+    if (anonymous.length) this.#sentAnonymously.set(router.id, anonymous);
+  }
+
+  /**
+   * A router does not know where the next message of an anonymous link goes. So this notes the link's user at each address that
+   * it may be sending to.
+   * @param {Entity[]} links those that a rate limit slows
+   */
+  #addSlowedUsers(links) {
+    for (const [id, addresses] of this.#sentAnonymously) {
+      const users = new Set(links.filter((l) => l.router.id === id && l.address == null).map((l) => userOf(l.client)));
+      if (users.size) for (const a of addresses) a.slowedUsers = [...new Set([...a.slowedUsers ?? [], ...users])].sort();
     }
   }
 

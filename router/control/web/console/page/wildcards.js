@@ -6,9 +6,9 @@
 /** @param {string} name Its words alternate with their separators, which must match as written. */
 const tokens = (name) => name.split(/([./])/);
 /** @param {string} name */
-const isPattern = (name) => tokens(name).some((word) => word === "*" || word === "#");
+export const isPattern = (name) => tokens(name).some((word) => word === "*" || word === "#");
 /** @param {string} name The row of a named subscription is called $share/NAME/TOPIC, behind its tenant if it has one. */
-const topicOf = (name) => name.replace(/(^|\/)\$share\/[^/]+\//, "$1");
+export const topicOf = (name) => name.replace(/(^|\/)\$share\/[^/]+\//, "$1");
 /** @param {Entity} row */
 const isSubscription = (row) => row.distribution === "topic" && (topicOf(row.address) !== row.address || (row.receivers && isPattern(row.address)));
 /** @returns {Branch} */

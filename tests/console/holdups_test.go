@@ -1,8 +1,12 @@
 package console
 
 import (
+	"net/url"
+	"os/exec"
+	"strings"
 	"testing"
 
+	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
 	"sluice/tests/harness/browser"
@@ -33,6 +37,44 @@ func TestAbsentSubscriptionsAreVisible(t *testing.T) {
 	browser.Evaluate[string](b, `location.hash = "#/addresses/events%2Fpaid"`)
 	b.WaitFor("events/paid\nNo worker", "for a worker of subscription $share/billing/events/#")
 	atBothWidths(t, b, "absent-topic")
+}
+
+func TestAbsentSubscriptionHasOneCommand(t *testing.T) {
+	plan := harness.Pair().WithEdge("E", "A")
+	plan.Self = "shutdownTimeoutSeconds: 1"
+	plan.Entities = "address {\n prefix: events\n distribution: topic\n}\n"
+	m := harness.StartMesh(t, plan)
+	m.WaitTrunks()
+	worker := rig.Dial(t, m.Addr("B"), raw.Options{Container: "billing-worker"})
+	rig.Receiver(t, worker.MustSession(), "$share/billing/events/#", raw.ReceiverOptions{Credit: 10, Attach: func(a *frames.Attach) {
+		a.Source.Durable, a.Source.ExpiryPolicy = 2, "never"
+	}})
+	b := browser.Open(t, page(m.Router("A"))+"#/subscriptions")
+	b.WaitFor("durable\tbilling\t–\t1")
+	rig.Must(t, worker.Close())
+	b.WaitFor("durable\tbilling\t–\t0")
+	for _, id := range []string{"E", "A", "B"} {
+		submitJobs(t, m, id, "events/paid", 2)
+	}
+	openView(b, "addresses/"+url.PathEscape("$share/billing/events/#"))
+	b.WaitFor("Router A:", "Router B:", "Router E:", "Waiting\n6", "Subscriptions\n1", "Senders (3)", "shop\tevents/paid", "6\npublishers wait")
+	if text := b.Text(); strings.Contains(text, "Nobody sends") || strings.Contains(text, "Under way\n0") {
+		t.Errorf("the page denies its publishers or their messages:\n%s", text)
+	}
+	checkFit(t, b, "absent-subscription")
+
+	commands := browser.Evaluate[[]string](b, "[...document.querySelectorAll('.command code')].map((e) => e.textContent)")
+	if len(commands) != 1 {
+		t.Fatalf("the page has the commands %q, want one", commands)
+	}
+	if !strings.HasSuffix(commands[0], " --url ws://"+m.Web("A")+"/console/amqp") {
+		t.Fatalf("%s does not connect to the page's router", commands[0])
+	}
+	if out, err := exec.Command(harness.Path(t), strings.Fields(commands[0])[1:]...).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", commands[0], err, out)
+	}
+	b.WaitFor("has lost 2 messages at router B", "has lost 2 messages at router E", "Its messages come from the publishers of events/#.")
+	b.WaitGone("has no worker")
 }
 
 func TestStuckGroupIsVisible(t *testing.T) {

@@ -12,15 +12,17 @@ const LINK = ["identity", "linkName", "linkType", "linkDir", "owningAddr", "conn
 const CONNECTION = ["identity", "container", "host", "user", "role"];
 
 /**
- * Returns the links of clients and brokers, those of one address with the receivers of some patterns, or all links of one connection.
+ * Returns the links of clients and brokers, those of one address with the receivers of some patterns and the senders to some
+ * topics, or all links of one connection.
  * @param {import("./types.js").Page} page
  * @param {import("./words.js").Rates} rates
- * @param {{routers?: import("./types.js").Router[], address?: string, patterns?: string[], connection?: string, waitReason?: string, selection?: import("./selection.js").Selection}} only
+ * @param {{routers?: import("./types.js").Router[], address?: string, patterns?: string[], topics?: string[], connection?: string,
+ *   waitReason?: string, selection?: import("./selection.js").Selection}} only
  */
 export async function loadLinks(page, rates, only = {}) {
   const m = page.management;
   const where = [];
-  if (only.address) where.push({ attributes: ["trafficAddress", "owningAddr"], in: [only.address, ...only.patterns ?? []] });
+  if (only.address) where.push({ attributes: ["trafficAddress", "owningAddr"], in: [only.address, ...only.patterns ?? [], ...only.topics ?? []] });
   if (only.connection) where.push(oneOf("connectionId", [only.connection.slice(only.connection.lastIndexOf("/") + 1)]));
   if (only.waitReason) where.push(oneOf("waitReason", [only.waitReason]));
   const answers = await m.each(only.routers ?? page.routers, async (router) => {
@@ -44,8 +46,8 @@ export async function loadLinks(page, rates, only = {}) {
       if (!c || (only.waitReason && l.waitReason !== only.waitReason)) continue;
       const address = l.trafficAddress ?? addressOf(l.owningAddr) ?? (l.peer ? l.owningAddr : null);
       if (only.connection ? only.connection !== connection : betweenRouters(c) || (address == null && l.owningAddr)) continue;
-      const subscribes = l.linkDir === "out" && only.patterns?.includes(address);
-      if (only.address ? only.address !== address && !subscribes : !only.connection && peerKind(c) === "monitor") continue;
+      const related = (l.linkDir === "out" ? only.patterns : only.topics)?.includes(address);
+      if (only.address ? only.address !== address && !related : !only.connection && peerKind(c) === "monitor") continue;
       const key = `${router.id}/${l.identity}`, { bad, words } = withRole(l, condition(l, stuck.has(connection)));
       all.push({
         ...l, key, router, address, connection, broker: c.role === "route-container", client: c, sends: l.linkDir === "in",

@@ -12,6 +12,13 @@ const MAX_READ = 20000; // rows of one list
 const MAX_REQUEST = 256 << 10; // bytes that a router's management accepts
 const SCHEMA_TTL = 300_000; // a router may be upgraded while the page is open
 
+/** The URL of the page's AMQP connection. */
+export function routerURL() {
+  const url = new URL("amqp", location.href);
+  url.protocol = url.protocol.replace("http", "ws");
+  return url;
+}
+
 export class Management {
   sizes = new ListSizes();
   /** @type {Set<string>} The IDs of the routers whose last request timed out. */
@@ -27,10 +34,8 @@ export class Management {
 
   /** Logs in. */
   static async open(login) {
-    const url = new URL("amqp", location.href);
-    url.protocol = url.protocol.replace("http", "ws");
     const m = new Management();
-    m.connection = await Connection.open(url, { ...login, container: m.container });
+    m.connection = await Connection.open(routerURL(), { ...login, container: m.container });
     m.waiting = new Map();
     m.senders = new Map();
     m.schemas = new Map();

@@ -6,7 +6,7 @@ import { ADDRESS, LINK, deriveTraffic } from "./dispatch.js";
 import { rateLimitedLinks } from "./links.js";
 import { peerKind, userOf } from "./peers.js";
 import { MAX_ROWS, oneOf } from "./selection.js";
-import { isPattern, topicOf, wildcardIndex } from "./wildcards.js";
+import { namesSubscription, wildcardIndex } from "./wildcards.js";
 import { addressOf, number } from "./words.js";
 
 /** @typedef {import("./types.js").Entity} Entity */
@@ -40,7 +40,7 @@ const isPartial = (rows) => rows.length < (rows.listed ?? 0);
 /** @param {Entity} row with the increases of its counters */
 function isSentAnonymously(row) {
   if (!row.fromClients || row.senders || row.dynamic) return false;
-  return topicOf(row.address) === row.address && !isPattern(row.address); // a subscription counts its topics' messages again
+  return !namesSubscription(row.address); // a subscription counts its topics' messages again
 }
 
 /**

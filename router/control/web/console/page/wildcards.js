@@ -6,9 +6,13 @@
 /** @param {string} name Its words alternate with their separators, which must match as written. */
 const tokens = (name) => name.split(/([./])/);
 /** @param {string} name */
-export const isPattern = (name) => tokens(name).some((word) => word === "*" || word === "#");
+const isPattern = (name) => tokens(name).some((word) => word === "*" || word === "#");
 /** @param {string} name The row of a named subscription is called $share/NAME/TOPIC, behind its tenant if it has one. */
 export const topicOf = (name) => name.replace(/(^|\/)\$share\/[^/]+\//, "$1");
+/** @param {string} name Returns the NAME in it, if it is that of a named subscription. */
+export const shareOf = (name) => /(?:^|\/)\$share\/([^/]+)\//.exec(name)?.[1];
+/** @param {string} name */
+export const namesSubscription = (name) => shareOf(name) != null || isPattern(name);
 /** @param {Entity} row */
 const isSubscription = (row) => row.distribution === "topic" && (topicOf(row.address) !== row.address || (row.receivers && isPattern(row.address)));
 /** @returns {Branch} */

@@ -2,13 +2,14 @@ import { encodeMessage } from "../amqp.js";
 import { balanceBar, balanceCard, failureText } from "../balance.js";
 import { trafficCharts } from "../chart.js";
 import { disksCard } from "../disks.js";
-import { h } from "../dom.js";
+import { fitted, h } from "../dom.js";
 import { loadLinks } from "../links.js";
 import { facts, linkTo, missingNote, pill, stateColumn, tiles, trafficFigures } from "../parts.js";
 import { oneOf } from "../selection.js";
 import { describeAddress } from "../states.js";
 import { Table } from "../table.js";
 import { BY_STATE, lowerBounds, unusedAddress } from "../traffic.js";
+import { namesSubscription, shareOf, topicOf } from "../wildcards.js";
 import { Rates, duration, many, number, rate } from "../words.js";
 import { linkColumns } from "./links.js";
 import { problemList } from "./problems.js";
@@ -17,7 +18,7 @@ import { countOutcomes, describeOutcome } from "./sent.js";
 import { subscriptionColumns, subscriptionsOf } from "./subscriptions.js";
 
 const SHOWN = 10; // clients of each kind, until more are asked for
-const MAX_PATTERNS = 100; // whose receivers are listed
+const MAX_PATTERNS = 100; // whose receivers are listed, and likewise topics whose senders are
 
 const linkRates = new Rates();
 /** @type {import("../types.js").Column[]} */
@@ -38,7 +39,8 @@ const table = new Table(addressColumns, "State");
 
 const clientColumns = linkColumns.filter((c) => c.title !== "Direction");
 const clientTable = (columns = clientColumns.filter((c) => c.title !== "Address")) => new Table(columns, "-Seconds waiting", SHOWN);
-const senders = clientTable(), receivers = clientTable(), subscribers = clientTable(clientColumns), toBrokers = clientTable(), fromBrokers = clientTable();
+const senders = clientTable(), receivers = clientTable(), subscribers = clientTable(clientColumns), publishers = clientTable(clientColumns);
+const toBrokers = clientTable(), fromBrokers = clientTable();
 const subscriptionTable = new Table(subscriptionColumns, "-Waiting");
 
 /** The box for test messages, of the address that is shown. */
@@ -55,9 +57,12 @@ export default {
     // Routers keep nothing of a topic that has only anonymous senders, so an unknown address may be one.
     const mayBeTopic = (page.traffic.addresses.get(name)?.distribution || "topic") === "topic";
     const subscriptions = mayBeTopic ? await subscriptionsOf(page, name) : { rows: [], omitted: 0, missing: [] };
-    const sources = subscriptions.rows.flatMap((s) => (s.share ? [s.address, `$share/${s.share}/${s.address}`] : s.address));
+    const others = shareOf(name) == null ? subscriptions.rows : [];
+    const sources = others.flatMap((s) => (s.share ? [s.address, `$share/${s.share}/${s.address}`] : s.address));
     const patterns = [...new Set([...sources, ...page.traffic.addresses.get(name)?.patterns ?? []])].filter((p) => p !== name).slice(0, MAX_PATTERNS);
-    const [links, feeders] = await Promise.all([loadLinks(page, linkRates, { address: name, patterns }), deadLetterQueues(page, name)]);
+    await page.polled;
+    const topics = [...page.traffic.addresses.values()].filter((a) => a.patterns.includes(name)).map((a) => a.name).slice(0, MAX_PATTERNS);
+    const [links, feeders] = await Promise.all([loadLinks(page, linkRates, { address: name, patterns, topics }), deadLetterQueues(page, name)]);
     return { name, subscriptions, patterns, links, feeders };
   },
 
@@ -84,6 +89,8 @@ export default {
     const topic = isTopic(known, subscriptions);
     const a = topic ? describeTopic(known, subscriptions, patterns, page) : describeAddress(known, page);
     if (feeders.length && a.state === "Idle" && !a.senders && !a.receivers) a.reason = "No dead letters wait, and no reader is attached";
+    // The sends and outcomes of a subscription's messages may count only at their topics.
+    const ownSends = !(topic && namesSubscription(name)) || Object.values(a.counts ?? {}).some(Boolean);
     const ownDeliveries = !topic || !patterns.length; // a wildcard counts what it gets under its own name
     const side = (sends, broker = false) => links.filter((l) => l.sends === sends && l.broker === broker).sort((x, y) => y.bad - x.bad || Boolean(y.failures) - Boolean(x.failures));
     /** @type {(title: string, list: Table, rows: import("../types.js").Entity[], none: import("../types.js").Content) => unknown[]} */
@@ -96,16 +103,16 @@ export default {
         feeders.length > 0 && [" The dead letters of ", addressList(feeders), " arrive here."]),
       missingNote([...new Set([...incomplete, ...topic ? subscriptions.missing : []])]),
       problemList(page.viewProblems, page),
-      tiles(lowerBounds({ ...trafficFigures(history, `address/${name}`), ...!ownDeliveries && { Delivered: null },
+      tiles(lowerBounds({ ...trafficFigures(history, `address/${name}`), ...!ownSends && { Sent: null }, ...!ownDeliveries && { Delivered: null },
         Paused: a.workQueue && !a.pausedUnknown && a.paused,
         "Oldest job": a.waiting + a.unsettled > 0 && a.oldestJobSeconds != null && duration(a.oldestJobSeconds),
         "Dead letters": a.deadLetters > 0 && a.deadLetters,
         Subscriptions: topic && subscriptions.rows.length + subscriptions.omitted }, page.traffic)),
       disksCard(a),
       a.workQueue && workQueueCard(a),
-      balanceCard(page.traffic, `address/${name}`, attempts(a)),
+      ownSends && balanceCard(page.traffic, `address/${name}`, attempts(a)),
       trafficCharts(history, `address/${name}`, ownDeliveries),
-      clients("Senders", senders, side(true), withoutSenders(a, feeders)),
+      clients("Senders", topic && namesSubscription(name) ? publishers : senders, side(true), withoutSenders(a, feeders)),
       clients("Receivers", ownDeliveries ? receivers : subscribers, side(false), topic ? "No receiver is connected to a matching subscription." : "Nobody receives from this address."),
       links.some((l) => l.broker) && [clients("To brokers", toBrokers, side(false, true), "No links."), clients("From brokers", fromBrokers, side(true, true), "No links.")],
       topic && subscriptions.rows.length > 0 && [h("h2", {}, "Matching subscriptions"), subscriptionTable.render(subscriptions.rows, page, subscriptions.omitted)],
@@ -139,6 +146,8 @@ const addressList = (names) => [names.slice(0, SHOWN).map((name, i) => [i > 0 &&
  */
 function withoutSenders(a, feeders) {
   if (feeders.length) return "No client is attached. The routers send the dead letters.";
+  const subscribes = a.distribution === "topic" ? namesSubscription(a.name) : shareOf(a.name) != null;
+  if (subscribes) return ["Its messages come from the publishers of ", fitted(topicOf(a.name)), "."];
   if (a.sent || a.failed) return "Messages come from anonymous or short-lived senders.";
   return a.waiting || a.unsettled ? "The senders of its messages are anonymous, or have left." : "Nobody sends to this address.";
 }

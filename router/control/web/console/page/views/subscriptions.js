@@ -2,6 +2,7 @@ import { fitted, h } from "../dom.js";
 import { linkTo, listView, peerLink } from "../parts.js";
 import { fullName } from "../peers.js";
 import { MAX_ROWS, oneOf } from "../selection.js";
+import { shareOf, topicOf } from "../wildcards.js";
 import { duration, number } from "../words.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
@@ -49,12 +50,18 @@ async function withClients(m, subscriptions) {
 }
 
 /**
- * Returns the subscriptions of a topic, and the routers that can name only those to its exact address.
+ * Returns the subscriptions of a topic, and the routers that can name only those to its exact address. For the address of a
+ * named subscription, it returns that subscription.
  * @param {import("../types.js").Page} page
  * @param {string} topic
  */
 export async function subscriptionsOf({ management: m, routers }, topic) {
+  const share = shareOf(topic);
   const answers = await m.each(routers, async (router) => {
+    if (share != null) {
+      const namesakes = await m.query(router, "subscription", [], { where: [oneOf("share", [share])], limit: MAX_ROWS });
+      return { rows: namesakes.filter((s) => s.share === share && s.address === topicOf(topic)), omitted: 0, complete: true };
+    }
     const matching = await m.query(router, "subscription", [], { where: [{ attributes: ["key"], topic }], limit: MAX_ROWS }).catch((err) => {
       if (err.status !== 400) throw err;
     });

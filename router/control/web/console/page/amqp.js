@@ -327,12 +327,19 @@ export class Connection {
         if (!link) return;
         if (!link.closing) this.frame(0, composite(DETACH, [uint(link.handle), true]));
         this.links[link.handle] = undefined;
-        link.end(new PeerError(error, "the router has detached the link"));
+        link.end(this.peerError(error, "the router has detached the link"));
         return;
       }
       case END: case CLOSE:
-        this.end(new PeerError(f[0], "the router has closed the connection"));
+        this.end(this.peerError(f[0], "the router has closed the connection"));
     }
+  }
+
+  /** Whether the login is that of the browser's certificate. */
+  get byCertificate() { return this.mechanism?.name === "EXTERNAL"; }
+
+  peerError(error, otherwise) {
+    return Object.assign(new PeerError(error, otherwise), { byCertificate: this.byCertificate });
   }
 
   flow(link) {

@@ -264,7 +264,7 @@ async function start() {
       attempts = 0;
       say("");
       begun = performance.now();
-      show(who, page.management.self, credentials.user && ` · ${credentials.user} `,
+      show(who, page.management.self, page.management.user && ` · ${page.management.user} `,
         credentials.user && h("button", { onclick: () => location.reload() }, "Log out"));
       navigate();
       await run();
@@ -272,10 +272,12 @@ async function start() {
       page.view?.leave?.(page);
       page.management?.connection.close();
       page.management = null;
-      const forbidden = credentials.user && err.condition === "amqp:unauthorized-access";
-      if (err instanceof LoginNeeded || forbidden) {
+      const forbidden = (credentials.user || err.byCertificate) && err.condition === "amqp:unauthorized-access";
+      // The policy refuses a user with this condition. If the login has worked before, a limit is more likely, and may pass.
+      const refused = err.condition === "amqp:resource-limit-exceeded" && (attempts > 0 || (err.byCertificate && !page.roster));
+      if (err instanceof LoginNeeded || forbidden || refused) {
         const reason = credentials.user ? loginFailure(err, attempts) : err.message;
-        credentials = await login(credentials.user, forbidden ? `${credentials.user} may not use management. Log in as another user.` : reason);
+        credentials = await login(credentials.user, forbidden ? `${credentials.user ?? "The user of your certificate"} may not use management. Log in as another user.` : reason);
         attempts++;
         continue;
       }

@@ -2,7 +2,7 @@
 
 import { Connection, encodeMessage } from "./amqp.js";
 import { Roster } from "./roster.js";
-import { ListSizes } from "./selection.js";
+import { ListSizes, oneOf } from "./selection.js";
 
 const TYPE = "org.apache.qpid.dispatch.";
 const TIMEOUT = 5000; // milliseconds
@@ -26,6 +26,8 @@ export class Management {
   roster = new Roster(this);
   /** The ID of the router that the page is connected to. */
   self = "";
+  /** @type {string | undefined} Undefined for an anonymous login. */
+  user;
   /** @type {Map<string, number>} How many requests each router has answered. */
   answered = new Map();
   container = `sluice-console-${Math.random().toString(36).slice(2, 8)}`;
@@ -40,11 +42,23 @@ export class Management {
     m.senders = new Map();
     m.schemas = new Map();
     m.next = 0;
-    m.replies = await m.connection.receive(null, 100, (reply) => {
-      m.waiting.get(reply.properties.correlationId)?.(reply);
-    });
     m.self = m.connection.peer;
+    try {
+      m.replies = await m.connection.receive(null, 100, (reply) => {
+        m.waiting.get(reply.properties.correlationId)?.(reply);
+      });
+      m.user = m.connection.byCertificate ? await m.#certificateUser() : login.user;
+    } catch (err) {
+      m.connection.close();
+      throw err;
+    }
     return m;
+  }
+
+  /** Only the router knows which user name it takes from a certificate. */
+  async #certificateUser() {
+    const rows = await this.query({ id: this.self }, "connection", ["user"], { where: [oneOf("container", [this.container])] });
+    return rows[0]?.user;
   }
 
   /** @param {import("./types.js").Router} router */

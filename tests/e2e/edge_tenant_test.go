@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -8,6 +9,43 @@ import (
 	"sluice/tests/harness/bubble"
 	rawclient "sluice/tests/raw"
 )
+
+// The edge router of a tenant writes its sections without the tenant's prefix, and lacks those of other tenants.
+func TestEdge_TenantDriftsOnlyWithinItsTenant(t *testing.T) {
+	sections := func(prefix string) string {
+		return strings.ReplaceAll("address {\nprefix: @news\ndistribution: topic\n}\naddress {\nprefix: @jobs\nworkQueue: yes\n}\n"+
+			"address {\npattern: @$share/audit/news/#\n}\nlinkRoute {\nprefix: @orders\ndirection: in\n}\n", "@", prefix)
+	}
+	with := func(t *testing.T, text string) func(*config.Config) {
+		return func(c *config.Config) {
+			file := loadConfig(t, text+"listener {\nhost: localhost\n}\n")
+			c.Addresses, c.LinkRoutes = file.Addresses, file.LinkRoutes
+		}
+	}
+	for name, c := range map[string]struct {
+		edge string
+		want []string
+	}{
+		"correct":            {sections("") + "address {\npattern: $share/$upstream/news/#\n}\n", nil},
+		"a queue as a topic": {strings.Replace(sections(""), "address {\nprefix: jobs\nworkQueue: yes", "address {\nprefix: jobs\ndistribution: topic", 1), []string{"address-drift jobs/#"}},
+	} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			m := bubble.NewMesh(t, bubble.Options{})
+			a := m.Add(bubble.Options{Configure: func(c *config.Config) {
+				edgeListeners(func(l *config.Listener) { l.MultiTenant, l.PolicyVhost = true, "acme" })(c)
+				with(t, sections("acme/")+sections("beta/")+"address {\npattern: $share/all/acme/news/#\n}\n")(c)
+			}}, "A")
+			m.AddEdge(bubble.Options{Configure: with(t, "router {\nmode: edge\nid: U\n}\n"+c.edge)}, "U").Join(a)
+			wait(7)
+			wantProblems(t, name, a, c.want...)
+			for _, p := range a.Inside().Problems() {
+				if !strings.Contains(p.Advice, `without the prefix "acme/"`) {
+					t.Errorf("the advice is %q", p.Advice)
+				}
+			}
+		}))
+	}
+}
 
 // The edge router of a tenant hears of receivers under the names that its senders use.
 func TestEdge_SenderOfATenant(t *testing.T) {

@@ -88,6 +88,7 @@ func (s *Server) offerRules(c *connection) *drift.Peer {
 		return nil
 	}
 	o := drift.PeerOptions{SelfEdge: s.shared.Identity.Edge, Edge: c.Role == config.RoleEdge, Restricted: func() bool { return c.Handler.Principal().Restricted() }}
+	o.Tenant = func() string { return string(c.Handler.Principal().Tenant) }
 	if c.isSite() {
 		o.Grace = siteDriftGrace
 	}

@@ -7,7 +7,8 @@
 // the property, such as Qpid Dispatch, is not compared.
 //
 // An edge router is expected to have its interior router's address settings and link routes. It may have more, and has a
-// policy of its own, so policy is sent only between interior routers, with digests in place of names and addresses.
+// policy of its own, so policy is sent only between interior routers, with digests in place of names and addresses. The edge
+// router of a tenant has only that tenant's settings, without the tenant's prefix.
 //
 // The Monitor's lock is a leaf: it may be taken under that of a connection.
 package drift

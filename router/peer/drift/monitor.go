@@ -198,7 +198,10 @@ func (c *comparer) compare(ctx context.Context, remote snapshot, r relation) []D
 	}
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
-	list = append(compare(ctx, c.rules(), remote, r), compareSections(c.sections(), remote.sections(), r)...)
+	list = append(compare(ctx, c.rules(), remote, r), compareSections(c.sections().within(remote.tenant), remote.sections(), r)...)
+	for i := range list {
+		list[i].Tenant = remote.tenant
+	}
 	c.results[comparison{remote, r}] = list
 	return list
 }

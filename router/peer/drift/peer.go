@@ -49,6 +49,8 @@ type PeerOptions struct {
 	SelfEdge, Edge bool // whether this router is an edge router, and whether either end is
 	// Restricted peers are not sent the settings, which name addresses that they may not know of.
 	Restricted func() bool
+	// Tenant, if set, returns the prefix of the tenant that the peer has logged in to, or "".
+	Tenant func() string
 	// Grace is how long a difference must last to be reported, where changes reach all routers by themselves.
 	Grace time.Duration
 }
@@ -121,6 +123,9 @@ func (p *Peer) receive(m links.ControlMessage) {
 	if err == nil {
 		if text, ok := message.Body.(string); ok {
 			remote := newSnapshot(text)
+			if p.Tenant != nil && p.relation == toEdge {
+				remote.tenant = p.Tenant()
+			}
 			p.monitor.change(func() { p.remote = remote })
 			m.Done(messaging.Accepted)
 			return

@@ -84,11 +84,12 @@ func (r Rule) String() string {
 type snapshot struct {
 	digest uint64
 	text   string
+	tenant string // the prefix that this router adds to the addresses of the neighbour whose rules these are, or ""
 }
 
 func newSnapshot(text string) snapshot {
 	sum := sha256.Sum256([]byte(text))
-	return snapshot{binary.BigEndian.Uint64(sum[:]), text}
+	return snapshot{digest: binary.BigEndian.Uint64(sum[:]), text: text}
 }
 
 func encode(rules map[string]Rule) snapshot {
@@ -162,6 +163,8 @@ type Difference struct {
 	// It may list several.
 	Attribute     string
 	Local, Remote string
+	// Tenant is the prefix of the neighbour's tenant, if it has one. Name is then as the neighbour has to write it.
+	Tenant string
 }
 
 func addressKey(pattern string) Key { return Key{Kind: Address, Name: pattern} }
@@ -180,7 +183,7 @@ func compare(ctx context.Context, local *ruleSet, neighbour snapshot, r relation
 		return nil
 	}
 	if remote.excess != "" {
-		here, _ := local.tree.Match(remote.excess)
+		here, _ := local.tree.Match(neighbour.tenant + remote.excess)
 		return []Difference{{Key: addressKey(remote.excess), Local: local.rules[here].String(), Remote: notCompared.String()}}
 	}
 	patterns := slices.AppendSeq(slices.Collect(maps.Keys(local.rules)), maps.Keys(remote.rules))
@@ -190,14 +193,21 @@ func compare(ctx context.Context, local *ruleSet, neighbour snapshot, r relation
 		if ctx.Err() != nil || len(list) >= maxDifferences {
 			break
 		}
-		for _, example := range examples(pattern) {
-			here, _ := local.tree.Match(example)
+		for _, example := range examplesWithin(neighbour.tenant, pattern) {
+			here, _ := local.tree.Match(neighbour.tenant + example)
 			there, _ := remote.tree.Match(example)
 			pair := [2]string{here, there}
 			if example == "" || !slices.Contains(pair[:], pattern) || reported[pair] {
 				continue
 			}
-			if found := local.compareRules(pattern, local.rules[here], remote.rules[there], r.sharesOptions(pattern, here, there)); found != nil {
+			if pattern == Default && neighbour.tenant != "" && here != Default { // a section covers the whole tenant
+				continue
+			}
+			name := pattern
+			if pattern != there {
+				name, _ = cutTenant(neighbour.tenant, pattern)
+			}
+			if found := local.compareRules(name, local.rules[here], remote.rules[there], r.sharesOptions(pattern, here, there)); found != nil {
 				list = append(list, found...)
 				reported[pair] = true
 				break
@@ -243,4 +253,35 @@ func examples(pattern string) (list []string) {
 		list = append(list, strings.Join(tokens, "/"))
 	}
 	return slices.Compact(list)
+}
+
+// examplesWithin returns examples of a pattern as the edge router of a tenant would name them. The pattern may be that of either router.
+func examplesWithin(tenant, pattern string) []string {
+	list := examples(pattern)
+	if tenant == "" {
+		return list
+	}
+	for _, example := range examples(pattern) {
+		if short, ok := cutTenant(tenant, example); ok {
+			list = append(list, short)
+		}
+	}
+	return list
+}
+
+// cutTenant removes the tokens that match a tenant's prefix from the beginning of a pattern. A leading "#" matches the prefix, and
+// stays. If the pattern matches nothing in the tenant, cutTenant returns it unchanged, and false.
+func cutTenant(tenant, pattern string) (string, bool) {
+	rest := pattern
+	for want := range strings.FieldsFuncSeq(tenant, func(c rune) bool { return c == '.' || c == '/' }) {
+		token, after, _ := strings.Cut(rest, "/")
+		if token == address.AnyTokens {
+			break
+		}
+		if after == "" || (token != want && token != address.AnyToken) {
+			return pattern, false
+		}
+		rest = after
+	}
+	return rest, true
 }

@@ -51,6 +51,32 @@ func TestCompare(t *testing.T) {
 	}
 }
 
+func TestCompare_EdgeRouterOfATenant(t *testing.T) {
+	type rules = map[string]Rule
+	b, m := Rule{Distribution: "balanced"}, Rule{Distribution: "multicast"}
+	queue := Rule{Distribution: "balanced", Options: "workQueue=yes"}
+	for _, c := range []struct {
+		interior, edge rules
+		want           string
+	}{
+		{rules{"acme/news/#": m, "acme/jobs": queue}, rules{"news/#": m, "jobs": queue}, "[]"},
+		{rules{"*/news/#": m, "#/log": m}, rules{"news/#": m, "#/log": m}, "[]"},
+		{rules{"beta/news/#": m, "news/#": m, "acme": m}, rules{}, "[]"},
+		{rules{"acme/#": m}, rules{"#": m}, "[]"},
+		{rules{"acme/#": m}, rules{}, "[{# multicast balanced}]"},
+		{rules{"acme/news/#": m}, rules{}, "[{news/# multicast balanced}]"},
+		{rules{"*/jobs": queue}, rules{}, "[{jobs workQueue yes }]"},
+		{rules{"news/#": m}, rules{"news/#": m}, "[{news/# balanced multicast}]"},
+	} {
+		c.interior[Default], c.edge[Default] = b, b
+		local, remote := encode(c.interior).decode(nil), encode(c.edge)
+		local.optionNames, remote.tenant = []string{"workQueue"}, "acme/"
+		if got := brief(compare(t.Context(), local, remote, toEdge)); got != c.want {
+			t.Errorf("%v and %v: got %s, want %s", c.interior, c.edge, got, c.want)
+		}
+	}
+}
+
 // manyRules returns n patterns that share no token with each other.
 func manyRules(n int, suffix string) map[string]Rule {
 	rules := map[string]Rule{Default: {Distribution: "balanced"}}

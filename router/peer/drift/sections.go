@@ -54,6 +54,21 @@ func compareKeys(a, b Key) int {
 
 type sectionSet map[Key]Section
 
+// within returns the sections that apply in a tenant, under the names that the tenant's edge router has for them.
+func (set sectionSet) within(tenant string) sectionSet {
+	if tenant == "" || set == nil {
+		return set
+	}
+	inside := sectionSet{}
+	for _, s := range set {
+		if name, ok := cutTenant(tenant, s.Name); ok {
+			s.Name = name
+			inside[s.Key] = s
+		}
+	}
+	return inside
+}
+
 // decodeSections returns nil if there are no usable sections. For a neighbour's text, local is this router's sections. Of
 // the sections that this router lacks, it then keeps at most maxExtraSections, without attributes.
 func decodeSections(text string, local sectionSet) sectionSet {
@@ -154,7 +169,7 @@ func compareAttributes(key Key, local, remote map[string]string) []Difference {
 		return nil
 	case 1:
 		value := remote[names[0]]
-		return []Difference{{key, names[0], local[names[0]], value[:min(len(value), maxName)]}}
+		return []Difference{{Key: key, Attribute: names[0], Local: local[names[0]], Remote: value[:min(len(value), maxName)]}}
 	}
-	return []Difference{{key, strings.Join(names, ", "), digestPrefix, digestPrefix}}
+	return []Difference{{Key: key, Attribute: strings.Join(names, ", "), Local: digestPrefix, Remote: digestPrefix}}
 }

@@ -53,6 +53,10 @@ func (s *Snapshot) drifted(d drift.Difference, routers []string) measure.Problem
 			section = fmt.Sprintf("group %q of vhost %q", Short(d.Part), name)
 		}
 	}
+	if d.Tenant != "" && d.Name != drift.Default {
+		section += fmt.Sprintf(" of tenant %q", Short(strings.TrimSuffix(d.Tenant, "/")))
+		advice = fmt.Sprintf("Give the edge router the sections of its tenant, without the prefix %q", Short(d.Tenant))
+	}
 	return measure.Problem{
 		Type: "router", Entity: s.ID, Name: name, Cause: causeOf("drift", driftSubject(d)),
 		Peers: routers[:min(len(routers), maxRouters)],
@@ -63,9 +67,9 @@ func (s *Snapshot) drifted(d drift.Difference, routers []string) measure.Problem
 // driftSubject names the setting that differs. Both routers get the same name, so that their problems have the same cause.
 func driftSubject(d drift.Difference) string {
 	if d.Kind == drift.Address && d.Attribute == "" {
-		return d.Name
+		return d.Tenant + d.Name
 	}
-	return strings.Join([]string{d.Kind, d.Name, d.Part, d.Attribute}, ":")
+	return strings.Join([]string{d.Kind, d.Tenant + d.Name, d.Part, d.Attribute}, ":")
 }
 
 func driftText(d drift.Difference, section, self, others string) string {

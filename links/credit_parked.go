@@ -32,9 +32,9 @@ func (d *Delivery) Park() bool {
 	first := d.flags.Or(parkedMemory)&parkedMemory == 0 // another address may have a share
 	if first {
 		r.holder().Charge(int64(d.n) * deliveryBytes) // in place of Receiver.weigh
-		r.holder().CountParked(d.parkedSize() + d.overhead)
+		r.holder().CountParked(d.parkedSize() + int64(d.overhead))
 		if d.hasFlag(rationed) {
-			r.countFanOut(-d.overhead)
+			r.countFanOut(-int64(d.overhead))
 		}
 		d.endKeepingApart()
 	}

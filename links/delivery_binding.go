@@ -11,6 +11,7 @@ import (
 type binding struct {
 	bound      bool          // destinations are known
 	streamLost bool          // a shared subscription has lost the stream, so the tally is not accepted (topic_loss.go)
+	unwanted   int32         // shares that matched no filter, if the delivery is a single message
 	tallied    atomic.Uint64 // of a branch: a bit for each message whose outcome its parent has
 	copies     []*Copy
 	tally      tally

@@ -56,6 +56,7 @@ func (j Job) Collect() {
 func (d *Delivery) Abstain(by *transport.Conn) {
 	if !d.Settled() {
 		d.acceptedEarly = true
+		d.parent.flags.Or(hasAbstainer)
 		d.Resolve(by, true, settle.Unmatched)
 		d.state.Store(uint32(deliverySettled))
 	}

@@ -23,7 +23,7 @@ const (
 	// admitted only up to half of it, so that they leave room for balances with failures. A balance whose address has been
 	// removed may exceed the limit while it has messages under way.
 	maxUnusedBytes = 40 << 10
-	balanceBytes   = 300 // estimated memory of a balance, without its name and its last failure
+	balanceBytes   = 450 // estimated memory of a balance, without its name and its last failure
 
 	// How long an unused balance is kept after its last change: without failures, with failures, and when more than three
 	// quarters of the room for its kind is taken.
@@ -140,15 +140,12 @@ func (b *Balance) Release() {
 		return
 	}
 	c := b.counts()
-	if c.UnderWay() != 0 || (c != (BalanceCounts{}) && s.hasRoom(b.name, !c.healthy())) {
+	if c.isOpen() || (c != (BalanceCounts{}) && s.hasRoom(b.name, !c.healthy())) {
 		s.listUnused(b)
 		return
 	}
 	delete(s.balances, b.name)
-	for f := range Fates {
-		s.overflow.addEnded(f, c.Ended[f])
-	}
-	s.overflow.ensureFailures().attempts.Add(c.FailedAttempts)
+	s.overflow.absorb(&c)
 }
 
 // AddDropped counts n messages for an address as received and dropped. It is for losses that have no Delivery.
@@ -246,11 +243,11 @@ func (s *ledgerShard) expire(now time.Time) {
 	defer s.mu.Unlock()
 	for b, last := range s.unused {
 		c := b.counts()
-		events := b.entered.Load() + c.Failed() + c.FailedAttempts
+		events := c.Received + b.cancelled.Load() + c.Failed() + c.FailedAttempts
 		switch {
 		case events != last.events, last.at.IsZero():
 			s.unused[b] = activity{events, now}
-		case c.UnderWay() == 0 && now.Sub(last.at) >= s.retention(!c.healthy()):
+		case !c.isOpen() && now.Sub(last.at) >= s.retention(!c.healthy()):
 			s.unlistUnused(b)
 			delete(s.balances, b.name)
 			s.removed.Add(c)

@@ -68,7 +68,7 @@ func (r *Reserve) IsNeeded() bool {
 func (r *Reserve) Job() *Delivery {
 	b := r.copy.newShareBranch()
 	if b.balance != nil {
-		b.balance.entered.Add(1)
+		b.balance.enterCopies(1)
 	}
 	d := r.awaited
 	if d == nil {

@@ -74,8 +74,8 @@ func TestLive_ViewsOfOneQueue(t *testing.T) {
 			flow {ID=1 Peer=worker Role=normal}
 			connection {ID=2 Container=producer Role=normal In=true Opened=true Active=true User=anonymous Started=@0s LastDelivery=@1s Links=1 FramesIn=16}
 			flow {ID=2 Peer=producer Role=normal}
-			traffic {FromClients=13 ToClients=11 Name=q Distribution=balanced Senders=1 Receivers=1 Waiting=2 Unsettled=1 StuckReceivers=1 Balance={Received=13 Ended=[0 0 2 0 1 0 4 3] FailedAttempts=6}}
-			balance {Received=13 Ended=[0 0 2 0 1 0 4 3] FailedAttempts=6}
+			traffic {FromClients=13 ToClients=11 Name=q Distribution=balanced Senders=1 Receivers=1 Waiting=2 Unsettled=1 StuckReceivers=1 Balance={Received=13 Ended=[0 0 2 0 1 0 4 3] FailedAttempts=6 Messages={Received=13 Ended=[0 0 2 0 1 0 4 3]}}}
+			balance {Received=13 Ended=[0 0 2 0 1 0 4 3] FailedAttempts=6 Messages={Received=13 Ended=[0 0 2 0 1 0 4 3]}}
 			undelivered map[q:2]
 			keys [M0$management M0q L$management]
 			problem {Kind=stuck-receiver Peers=[worker] Text=worker (pipe) has 1 message from "q" and does not settle it}
@@ -166,7 +166,7 @@ func TestLive_ViewsOfALinkRoute(t *testing.T) {
 			link {ID=1 Type=endpoint TrafficAddress=orders Container=broker Peer=2 Deliveries=3 Unsettled=3 Stuck=3 WaitsFor=outcome WaitsForPeer=[broker]}
 			link {ID=2 Type=endpoint In=true TrafficAddress=orders Container=client Peer=1 Deliveries=3 Unsettled=3 Stuck=3 WaitsFor=outcome WaitsForPeer=[broker]}
 			address {Key=Corders Distribution=linkBalanced Containers=1 Gate=open}
-			traffic {FromClients=3 ToBrokers=3 Name=orders Routed=true Senders=1 BrokerReceivers=1 Unsettled=3 StuckReceivers=1 Balance={Received=3}}
+			traffic {FromClients=3 ToBrokers=3 Name=orders Routed=true Senders=1 BrokerReceivers=1 Unsettled=3 StuckReceivers=1 Balance={Received=3 Messages={Received=3}}}
 			totals {Connections=2 Links=2 LinkRoutes=1 Stuck=6 Ingress=3 Egress=3 ContainerOut=3}
 			flow {ID=1 Peer=broker Role=route-container}
 			afterwards {ContainerOut=3}
@@ -394,7 +394,7 @@ func TestLive_ListsPoolsAndReplyAddresses(t *testing.T) {
 		p.add("traffic", rows, "- Name")
 		p.note("balances", st.Snapshot().Balances)
 		p.want(`
-			traffic {FromClients=2 ToClients=2 Distribution=balanced Dynamic=true Receivers=1 Balance={Received=2 Ended=[0 0 0 0 0 2 0 0]}}
+			traffic {FromClients=2 ToClients=2 Distribution=balanced Dynamic=true Receivers=1 Balance={Received=2 Ended=[0 0 0 0 0 2 0 0] Messages={Received=2 Ended=[0 0 0 0 0 2 0 0]}}}
 			balances []`)
 	})
 }

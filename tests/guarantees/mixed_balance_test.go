@@ -19,7 +19,7 @@ func (m *mixed) eachBalance(f func(router, address string, c links.BalanceCounts
 // checkBalance wants no message to have ended twice, or without having come in.
 func (m *mixed) checkBalance() {
 	m.eachBalance(func(router, address string, c links.BalanceCounts) {
-		if c.UnderWay() < 0 {
+		if c.UnderWay() < 0 || c.Messages.UnderWay() < 0 {
 			m.violation("negative balance", "%s at %s: %+v", address, router, c)
 		}
 	})
@@ -28,7 +28,7 @@ func (m *mixed) checkBalance() {
 // checkBalanceAtRest wants every message to have ended once all clients have gone.
 func (m *mixed) checkBalanceAtRest() {
 	m.eachBalance(func(router, address string, c links.BalanceCounts) {
-		if c.UnderWay() != 0 {
+		if c.UnderWay() != 0 || c.Messages.UnderWay() != 0 {
 			m.violation("open balance", "%s at %s has %d under way: %+v", address, router, c.UnderWay(), c)
 		}
 	})
@@ -128,6 +128,7 @@ func (m *mixed) compareBalances(k *kind, got links.BalanceCounts, want clientBal
 	if !m.departures { // a receiver that leaves does not read all that it was sent
 		within("delivered", delivered, want.accepted, want.receipts)
 	}
+	within("messages", got.Messages.Received-got.Messages.LostCopies, want.complete, want.begun)
 	if k.fansOut() {
 		within("received", got.Received, want.complete, want.begun*uint64(len(m.consumers)+len(m.routers)))
 		return

@@ -141,6 +141,7 @@ func (r *Router) audit(p phase) (faults []string) {
 		a.want("the charged memory", r.Memory().Charged(), 0)
 		r.Inside().Shared.Table.Ledger.Each(func(address string, c links.BalanceCounts, _ *links.Failure) {
 			a.want("the open balance of "+address, c.UnderWay(), 0)
+			a.want("the messages under way at "+address, c.Messages.UnderWay(), 0)
 		})
 	}
 	for at := range r.addresses {

@@ -73,6 +73,15 @@ func (in *intake) admit(deliveries []*links.Delivery) {
 	}
 }
 
+// jobs returns the number of jobs that wait for the disk.
+func (in *intake) jobs() int {
+	n := len(in.uploads)
+	for _, a := range in.waiting {
+		n += a.d.Remaining()
+	}
+	return n
+}
+
 // pastOf returns the past of the nth remaining message of d, as it is stored.
 func (in *intake) pastOf(d *links.Delivery, nth int) past {
 	job, offset := d.Job(), in.q.offset

@@ -76,10 +76,11 @@ func (s *Spool) Backlog(key string) (jobs, unsent int) {
 type QueueStatus struct {
 	Key, Name string
 	Counts
-	Jobs   int   // on the disk
-	Unsent int   // on the disk, and not sent to the address
-	Bytes  int64 // of its files
-	Oldest int64 // about when the oldest job arrived, by clock.Now; 0 if there is none
+	Jobs     int   // on the disk
+	Unsent   int   // on the disk, and not sent to the address
+	Arriving int   // not on the disk yet, because it is full or fails
+	Bytes    int64 // of its files
+	Oldest   int64 // about when the oldest job arrived, by clock.Now; 0 if there is none
 
 	Full     bool  // senders wait, because it has no room
 	Err      error // why the disk cannot be written or read

@@ -134,6 +134,20 @@ func TestDominantSender(t *testing.T) {
 	}
 }
 
+// A sender that is alone at its router is named even if the senders that it delays are elsewhere.
+func TestDominantSender_OthersAreElsewhere(t *testing.T) {
+	for flooder, heading := range map[string]string{"B": "One sender dominates", "F": "One sender outpaces"} {
+		t.Run(flooder, bubbles(func(t *testing.T) {
+			n := newCongestion(t, 0)
+			n.consume("q")
+			n.trickle("E", "q")
+			n.flood(flooder, "q", "q", false)
+			wait(60)
+			n.want("a flood", flooder, heading)
+		}))
+	}
+}
+
 // A distant sender has unused credit for much of the time, because each grant takes a round trip to be used.
 func TestDominantSender_CreditInFlight(t *testing.T) {
 	bubbles(func(t *testing.T) {
@@ -141,6 +155,7 @@ func TestDominantSender_CreditInFlight(t *testing.T) {
 		in := n.session(n.last).MustReceiver("q", rawclient.ReceiverOptions{})
 		wait(3)
 		out := n.session(n.last).MustSender("q", rawclient.SenderOptions{})
+		n.trickle("B", "q")
 		time.Sleep(123 * time.Millisecond) // so that no scan coincides with a stall
 		for range 60 {
 			for i := range out.Credit() {
@@ -188,6 +203,10 @@ func TestDominantSender_NobodyToBlame(t *testing.T) {
 				n.want("after the burst", "")
 			}
 			n.check(out.Detach())
+		},
+		"a lone sender": func(n *congestion) {
+			n.consume("jobs")
+			n.flood("B", "jobs", "jobs", false)
 		},
 		"a limit that suffices": func(n *congestion) {
 			n.consume("q")

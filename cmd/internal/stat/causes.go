@@ -19,7 +19,8 @@ import (
 // A problem is a row of "stat problems".
 type problem struct {
 	triage.Report
-	advice, command string
+	heading, advice, command string
+	buffered                 bool
 }
 
 func problemOf(r *Record) *problem {
@@ -27,8 +28,8 @@ func problemOf(r *Record) *problem {
 		n, _ := r.number(attribute)
 		return int64(n)
 	}
-	p := &problem{advice: r.text("advice"), command: r.text("command"), Report: triage.Report{
-		Router: r.Router, Kind: measure.ProblemKind(r.text("kind")), Heading: r.text("heading"), Text: r.text("text"),
+	p := &problem{heading: r.text("heading"), buffered: r.yes("buffered"), advice: r.text("advice"), command: r.text("command"), Report: triage.Report{
+		Router: r.Router, Kind: measure.ProblemKind(r.text("kind")), Text: r.text("text"), Others: integer("others"), SlowWorkers: r.yes("slowWorkers"),
 		Critical: r.yes("critical"), Partial: r.yes("partial"), Rank: integer("rank"), Since: integer("since"), Waiting: integer("waiting"),
 		Cause: r.text("cause"), Explains: r.texts("explains"), Address: r.text("address"), Subject: r.text("subject"),
 	}}
@@ -46,7 +47,7 @@ func (p *problem) diagnosis() string {
 	case measure.DeadLetters: // the sender has already been told what the heading says
 		return "Dead letters: " + p.Text
 	}
-	return p.Heading + ": " + p.Text
+	return p.heading + ": " + p.Text
 }
 
 // concerns reports whether p is about an address, or about a named subscription that gets the messages of that address.
@@ -58,6 +59,9 @@ func (p *problem) concerns(address string) bool {
 // blocks reports whether p can make a sender to its address wait now. connection is the number of that sender's connection.
 // Past losses, refusals of other clients and the like cannot.
 func (p *problem) blocks(connection string) bool {
+	if p.buffered {
+		return false
+	}
 	switch p.Kind {
 	case measure.NoReceivers, measure.AbsentSubscription, measure.StuckReceiver, measure.StuckGroup, measure.SlowSubscriber,
 		measure.WaitingStream, measure.RedeliveryQuota, measure.SlowFilters, measure.FailingAutoLink, measure.RefusedTopic, measure.WrongSpelling:
@@ -122,7 +126,8 @@ const maxSearchedLinks = 10_000
 
 // A Wait describes a sending link that is held up. It is zero if the router does not say.
 type Wait struct {
-	SpoolFull   bool   // the router's disk has no room for the address, or fails
+	SpoolFull   bool   // the router's disk has no room for the address
+	SpoolFails  bool   // the router cannot write to its disk
 	Connection  string // the number of the link's connection
 	DeadLetters string // the dead-letter address at which the link's jobs wait
 	Durable     bool   // the link's jobs are durable, so the queue does not accept them on arrival
@@ -152,7 +157,7 @@ func SenderWait(ctx context.Context, c management.Caller, link string) Wait {
 				continue
 			}
 			wait := Wait{Durable: m["waitReason"] == "durable-job", RateLimited: m["waitReason"] == "rate-limit"}
-			wait.SpoolFull = m["waitReason"] == "spool-full"
+			wait.SpoolFull, wait.SpoolFails = m["waitReason"] == "spool-full", m["waitReason"] == "spool-failing"
 			wait.Connection, _ = m["connectionId"].(string)
 			if m["waitReason"] == "dead-letter" {
 				key, _ := m[waitsForAddress].(string)

@@ -115,6 +115,7 @@ func TestProblemsFold(t *testing.T) {
 	add(3, "full-address", "backlog", "few", 0)
 	add(5, "stuck-receiver", "stuck", "many", 0)
 	all[len(all)-1]["heading"] = "20 more of kind stuck-receiver"
+	all[len(all)-1]["others"] = int32(20)
 	a := sluice()
 	a.Tables["problem"] = rows(all...)
 	golden(t, "problems-folded", shownBy(t, Options{View: Problems, Width: 100}, a))

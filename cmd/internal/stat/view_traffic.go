@@ -8,7 +8,8 @@ var outcomes = []string{"accepted", "rejected", "released", "modified", "presett
 var traffic = &View{
 	Name: "traffic", About: "clients, messages and outcomes by address, each counted at one router only",
 	typ: "traffic", names: []string{"address"}, order: []string{"address"},
-	few: []string{"address", "senders", "receivers", "sent", "delivered", "waiting", "unsettled", "stuck", "outcomes"},
+	few:   []string{"address", "senders", "receivers", "sent", "delivered", "waiting", "unsettled", "stuck", "outcomes"},
+	extra: []string{"lostCopies", "storedFailed"},
 	columns: []Column{
 		of(text, "address", "address").cut(16),
 		of(count, "senders", "senders"),
@@ -38,19 +39,30 @@ var traffic = &View{
 	},
 }
 
-// outcomeSummary lists the counts that are not zero: the outcomes, the messages under way, and the failed delivery attempts.
+// outcomeSummary lists the counts that are not zero. The outcomes and the messages under way add up to the messages sent. The failures
+// that come on top of them follow, each with its name before its count.
 func outcomeSummary(r *Record) any {
 	var parts []string
-	add := func(attribute, before, after string) {
-		if v := words(r.get(attribute)); some(v) {
-			parts = append(parts, before+shown(v)+after)
+	add := func(before string, n uint64, after string) {
+		if n > 0 {
+			parts = append(parts, before+shown(n)+after)
 		}
 	}
-	for _, name := range outcomes {
-		add(name, "", " "+name)
+	figure := func(attribute string) uint64 {
+		n, _ := r.number(attribute)
+		return uint64(n)
 	}
-	add("underWay", "", " under way")
-	add("failedAttempts", "failed attempts: ", "")
+	for _, name := range outcomes {
+		n := figure(name)
+		if name == "dropped" {
+			n -= min(figure("lostCopies"), n)
+		}
+		add("", n, " "+name)
+	}
+	add("", figure("underWay"), " under way")
+	add("lost copies: ", figure("lostCopies"), "")
+	add("failed after storing: ", figure("storedFailed"), "")
+	add("failed attempts: ", figure("failedAttempts"), "")
 	if parts == nil {
 		return nil
 	}

@@ -4,14 +4,10 @@ import "time"
 
 // A backlog that only shrinks is no problem. However, the router of a worker cannot see whether a sender elsewhere is held back.
 // Such a sender gets new credit when a quarter of its messages are finished, so its backlog also shrinks for a while, again and again.
-const (
-	// smallBacklog is less than a sender with the default link capacity leaves when it is held back.
-	smallBacklog = 200
-	// drainedPercent is the share of its peak below which a backlog is not that of a sender who is held back.
-	drainedPercent = 70
-	// jitter is the number of jobs that may be in transit at a sample.
-	jitter = 2
-)
+// The sender's own router reports that case (held_queues.go).
+
+// jitter is the number of jobs that may be in transit at a sample.
+const jitter = 2
 
 // A backlogTrend follows the backlog of one worker from its last peak.
 type backlogTrend struct {
@@ -37,9 +33,8 @@ func (t *backlogTrend) sample(size int, done uint32, now time.Time) {
 // shrinks reports whether the workers are emptying the backlog. It must have shrunk for half of the duration age, or for all
 // of it if it has been refilled before.
 func (t *backlogTrend) shrinks(age time.Duration, now time.Time) bool {
-	drained := 100*t.size < drainedPercent*t.peak
-	if t.refilled {
-		return drained && now.Sub(t.peakAt) >= age
+	if !t.refilled {
+		age /= 2
 	}
-	return (drained || (t.size < t.peak && t.peak < smallBacklog)) && now.Sub(t.peakAt) >= age/2
+	return t.size < t.peak && now.Sub(t.peakAt) >= age
 }

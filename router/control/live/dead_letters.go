@@ -22,6 +22,31 @@ type rejection struct {
 	at     time.Time
 }
 
+// A failedWorker is the last receiver at this router that has failed a message of an address.
+type failedWorker struct {
+	worker   failures.Party
+	attempts uint64 // all failed attempts at the address
+	at       time.Time
+}
+
+// sampleFailedWorkers notes the receivers that have failed messages since the last sample. Only Watch calls it.
+func (st *State) sampleFailedWorkers(addresses []failures.Observation, now time.Time) {
+	st.looking.Lock()
+	defer st.looking.Unlock()
+	before := st.failedWorkers
+	st.failedWorkers = make(map[string]failedWorker)
+	for i := range addresses {
+		o := &addresses[i]
+		switch n := o.Counts[failures.FailedAttempts]; n {
+		case 0:
+		case before[o.Address].attempts:
+			st.failedWorkers[o.Address] = before[o.Address]
+		default:
+			st.failedWorkers[o.Address] = failedWorker{o.Receiver, n, now}
+		}
+	}
+}
+
 // sampleRejections notes the workers that have rejected jobs since the last sample. Only Watch calls it.
 func (st *State) sampleRejections(addresses []failures.Observation, now time.Time) {
 	before := st.failureSampler.rejected
@@ -67,10 +92,16 @@ func (st *State) deadLetterAddress(name string) string {
 	return t.DeadLetter
 }
 
-// deadLetters adds the jobs that this router has moved lately, and the workers that have rejected jobs here. It is called with
+// deadLetters adds the jobs that this router has moved lately, and the workers that have failed jobs here. It is called with
 // State.looking held, when the blocked addresses are known.
 func (v *survey) deadLetters(moved []forward.Loss) {
 	maps.DeleteFunc(v.rejections, func(_ string, r rejection) bool { return v.s.Now.Sub(r.at) >= rejectionRetention })
+	v.s.FailedWorkers = make(map[string]failures.Party)
+	for name, w := range v.failedWorkers {
+		if v.s.Now.Sub(w.at) < rejectionRetention {
+			v.s.FailedWorkers[name] = w.worker
+		}
+	}
 	queues := make(map[string]problems.DeadLetters)
 	for name, r := range v.rejections {
 		queues[name] = problems.DeadLetters{Queue: name, Key: "M0" + name, To: r.to, Worker: &r.worker}

@@ -12,7 +12,7 @@
 //	address_facts.go  the parts of that which all senders of an address share
 //	problems.go, problems_links.go, suspects.go
 //	             the snapshot in which package problems finds what is wrong
-//	slow_subscribers.go, dominant_senders.go, interruptions.go, sites.go, reload.go, typos.go
+//	slow_subscribers.go, held_queues.go, dominant_senders.go, interruptions.go, sites.go, reload.go, typos.go
 //	             the parts of it that need a history
 //	lost.go      edge routers that have vanished
 //	refusals.go  logins that were refused

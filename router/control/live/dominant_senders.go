@@ -10,6 +10,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/live/internal/problems"
 	"sluice/router/control/policy"
+	"sluice/router/forward"
 )
 
 // This file finds the sender that dominates a congested address. Backpressure carries congestion back to the sender's own
@@ -80,6 +81,7 @@ func senderOf(k *knownLink) senderID {
 // A senderSample sums the links of a sender in one scan.
 type senderSample struct {
 	heaviest *knownLink
+	links    int // with a target
 	inFlight int64
 	progress uint64
 	held     bool
@@ -88,30 +90,66 @@ type senderSample struct {
 
 // A dominance tracks a sender for as long as the scans find it dominant.
 type dominance struct {
-	problems.DominantSender // without Peer and Rate
+	problems.DominantSender // without Peer, Since and Rate
 
-	conn     *Connection
-	finished uint64    // messages since Since
+	throughput
+
+	conn *Connection
+	seen time.Time // the last scan that found it dominant
+
+	// The messages that its address had taken from other interior routers at first, and passed to other peers than its clients.
+	fromRouters, passedOn uint64
+	harmless              bool // its address certainly has no other sender
+}
+
+// A throughput counts the messages that are finished from some time on.
+type throughput struct {
+	began    time.Time
+	finished uint64
 	moved    time.Time // when finished last grew
 	sampled  time.Time
-	seen     time.Time // the last scan that found it dominant
+}
+
+// add counts the messages that have been finished since the last scan.
+func (t *throughput) add(finished uint64, now time.Time) {
+	t.finished, t.sampled = t.finished+finished, now
+	if finished > 0 {
+		t.moved = now
+	}
 }
 
 // rate returns the messages per second that have been finished.
-func (d *dominance) rate() float64 {
-	return float64(d.finished) / max(d.sampled.Sub(d.Since), time.Second).Seconds()
+func (t *throughput) rate() float64 {
+	return float64(t.finished) / max(t.sampled.Sub(t.began), time.Second).Seconds()
 }
 
-// progresses reports whether messages are still being finished, at about the usual intervals.
-func (d *dominance) progresses(now time.Time) bool {
-	const minFinished, missedIntervals = 10, 3
-	idle := now.Sub(d.moved)
-	return d.finished >= minFinished && (idle <= maxLull || idle.Seconds()*d.rate() <= missedIntervals)
+// progresses reports whether at least minFinished messages have been finished, and more still are, at about the usual intervals.
+func (t *throughput) progresses(minFinished uint64, now time.Time) bool {
+	const missedIntervals = 3
+	idle := now.Sub(t.moved)
+	return t.finished >= minFinished && (idle <= maxLull || idle.Seconds()*t.rate() <= missedIntervals)
 }
 
 // wasStuck reports whether no message has been finished for at least the given time.
-func (d *dominance) wasStuck(now time.Time, limit time.Duration) bool {
-	return now.Sub(d.Since) >= limit && now.Sub(d.moved) >= limit
+func (t *throughput) wasStuck(now time.Time, limit time.Duration) bool {
+	return now.Sub(t.began) >= limit && now.Sub(t.moved) >= limit
+}
+
+// judgeRivals decides whether the sender s can delay others, given the messages that all clients have in flight. Only a queue whose
+// messages stay at this router shows all its senders here.
+func (d *dominance) judgeRivals(a *forward.Address, s *senderSample, total int64) {
+	d.Alone, d.harmless = total == s.inFlight, false
+	if a == nil {
+		return
+	}
+	// The order of the readings keeps a delivery to a client that happens between them from counting as passed on.
+	from, egress := a.Stats.FromRouters.Load(), a.Stats.Egress.Load()
+	toClients := a.Traffic().ToClients
+	if d.seen.IsZero() {
+		d.fromRouters, d.passedOn = from, max(a.Stats.Egress.Load(), toClients)-toClients
+	}
+	d.Alone = d.Alone && a.Measure().Producers <= s.links && from == d.fromRouters
+	d.harmless = d.Alone && egress <= toClients+d.passedOn && isQueue(a) && !a.Publishes()
 }
 
 // sampleSenders updates State.dominant after a scan.
@@ -130,12 +168,16 @@ func (st *State) sampleSenders(now time.Time) {
 		if k.load.inFlight > s.heaviest.load.inFlight {
 			s.heaviest = k
 		}
+		if k.address != "" {
+			s.links++
+		}
 		s.inFlight += k.load.inFlight
 		s.progress += k.load.progress
 		s.held = s.held || k.load.held
 		s.queued = s.queued || k.tally.Waits != 0
 		totals[k.key()] += k.load.inFlight
 	}
+	st.sampleHeldQueues(samples, now)
 	for id, s := range samples {
 		d, k := st.dominant[id], s.heaviest
 		if d != nil && s.progress > 0 && d.wasStuck(now, time.Duration(st.stuck.age.Load())) {
@@ -143,21 +185,18 @@ func (st *State) sampleSenders(now time.Time) {
 			delete(st.dominant, id)
 		}
 		if d != nil {
-			d.finished, d.sampled = d.finished+s.progress, now
-			if s.progress > 0 {
-				d.moved = now
-			}
+			d.add(s.progress, now)
 		}
 		total := max(totals[k.key()], s.inFlight) // its anonymous links may send to several addresses
 		if (!s.held && s.inFlight < largeBacklog) || s.inFlight <= 0 || float64(s.inFlight) < dominantShare*float64(total) {
 			continue
 		}
 		if d == nil {
-			d = &dominance{sampled: now}
-			d.Since = now
+			d = &dominance{throughput: throughput{began: now, sampled: now}}
 			st.dominant[id] = d
 		}
 		if d.seen.IsZero() || st.congests(s, d.rate()) {
+			d.judgeRivals(st.addressOf(k.key()), s, total)
 			d.conn, d.seen = k.conn, now
 			d.Key, d.InFlight, d.Total, d.Limit = cmp.Or(k.key(), d.Key), s.inFlight, total, k.load.perSecond
 			d.ID = id.name()
@@ -183,14 +222,16 @@ func (st *State) congests(s *senderSample, rate float64) bool {
 }
 
 // dominantSenders adds the dominant senders to the snapshot. It leaves out those whose messages make no progress, because
-// they wait for a receiver that is stuck or absent.
+// they wait for a receiver that is stuck or absent, and those that delay nobody else.
 func (v *survey) dominantSenders() {
+	const minFinished = 10
 	for _, d := range v.dominant {
-		if v.s.StuckAfter == 0 || d.seen.Sub(d.Since) < v.s.StuckAfter || !d.progresses(v.s.Now) || d.conn.scanned != v.seen.scans {
+		lasts := v.s.StuckAfter > 0 && d.seen.Sub(d.began) >= v.s.StuckAfter
+		if !lasts || d.harmless || !d.progresses(minFinished, v.s.Now) || d.conn.scanned != v.seen.scans {
 			continue
 		}
 		s := d.DominantSender
-		s.Peer, s.Rate = v.peer(d.conn), d.rate()
+		s.Peer, s.Since, s.Rate = v.peer(d.conn), d.began, d.rate()
 		v.s.DominantSenders = append(v.s.DominantSenders, s)
 	}
 }

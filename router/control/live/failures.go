@@ -52,6 +52,7 @@ func (st *State) sampleFailures(now time.Time) bool {
 	}
 	addresses, failedAttempts := st.observeAddresses()
 	st.sampleRejections(addresses, now)
+	st.sampleFailedWorkers(addresses, now)
 	if (failedAttempts != f.failedAttempts || f.receiversFail) && linkCount+st.Shared.Table.Len() <= maxSurveyed {
 		st.countAttempts(addresses)
 	}

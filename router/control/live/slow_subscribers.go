@@ -103,7 +103,8 @@ func (st *State) samplePaces(now time.Time) {
 			if p == nil {
 				p = &pace{address: a, backlog: b, since: now, sampled: now}
 			}
-			p.trend.sample(b.Waiting+b.Unsettled, b.Done, now)
+			_, onDisk := st.Spool.Backlog(a.Key)
+			p.trend.sample(b.Waiting+b.Unsettled+onDisk, b.Done, now)
 			p.lastBehind = now
 			behind[b.Link] = p
 		}
@@ -132,9 +133,9 @@ func (p *pace) continues(now time.Time) bool {
 // isSlow reports whether the receiver makes progress, but has been behind for the duration age. If the address allows a
 // longer time for a job, that time applies instead, so that one long job or one burst is not reported. A backlog that keeps
 // growing while jobs are being finished is still reported after age. The workers of a queue are not slow if
-// their backlog shrinks, unless it blocks the senders.
-func (p *pace) isSlow(age time.Duration, now time.Time) bool {
-	if isQueue(p.address) && p.address.Gate() != links.GateFull && p.trend.shrinks(age, now) {
+// their backlog shrinks, unless it is full or holds senders of this router back.
+func (p *pace) isSlow(age time.Duration, now time.Time, holdsSenders bool) bool {
+	if isQueue(p.address) && p.address.Gate() != links.GateFull && !holdsSenders && p.trend.shrinks(age, now) {
 		return false
 	}
 	limit := max(age, jobTime(p.address))
@@ -145,7 +146,7 @@ func (p *pace) isSlow(age time.Duration, now time.Time) bool {
 // slowSubscribers adds the slow subscribers and workers to the snapshot. It is called with State.looking held.
 func (v *survey) slowSubscribers() {
 	for _, p := range v.paces {
-		if v.s.StuckAfter == 0 || !p.isSlow(v.s.StuckAfter, v.s.Now) {
+		if v.s.StuckAfter == 0 || !p.isSlow(v.s.StuckAfter, v.s.Now, v.heldQueues[p.address.Key].lasts(v.s.StuckAfter/2)) {
 			continue
 		}
 		a, c := p.address, v.connectionOf(p.backlog.Link)

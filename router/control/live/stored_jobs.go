@@ -16,7 +16,8 @@ func (st *State) addStoredJobs(t *trafficTable) {
 		row := t.row(q.Key)
 		row.StoredJobs += q.Jobs
 		row.StoredBytes += q.Bytes
-		row.Waiting += q.Unsent
+		row.StoredFailed += q.GivenUp + q.DeadLetters + q.Damaged
+		row.Waiting += q.Unsent + q.Arriving
 		row.DeadLetters = max(row.DeadLetters, q.DeadLetters)
 		if traffic.WorkQueueOf(row) == nil && q.Jobs > 0 { // the configuration has lost its section
 			traffic.SetWorkQueue(row, &traffic.WorkQueue{AcceptStored: true})

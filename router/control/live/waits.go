@@ -49,6 +49,7 @@ var waitClasses = map[links.WaitReason]waitClass{
 	"no-receiver":          {waitsFor: forReceiver},
 	"address-full":         {waitsFor: forAddress},
 	"spool-full":           {waitsFor: forAddress},
+	"spool-failing":        {waitsFor: forAddress},
 	"multicast-full":       {waitsFor: forAddress},
 	"subscription-full":    {waitsFor: forAddress},
 	"downstream-full":      {waitsFor: forAddress},

@@ -35,5 +35,6 @@ func problemValues(p *measure.Problem) map[string]any {
 		"since": small(p.Since.Unix()), "text": p.Text, "critical": p.Critical, "advice": p.Advice, "command": p.Command,
 		"heading": p.Heading, "rank": small(int64(p.Rank())), "cause": orNil(p.Cause), "explains": texts(p.Explains),
 		"address": orNil(p.Address), "connectionId": connection, "waiting": small(int64(p.Waiting)), "partial": p.Partial,
+		"others": small(int64(p.Others)), "slowWorkers": p.SlowWorkers, "buffered": p.Buffered,
 	}
 }

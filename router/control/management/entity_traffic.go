@@ -61,7 +61,7 @@ var trafficGetters = getters[traffic.Address]{
 	"unsettled":       func(a *traffic.Address) any { return uint32(a.Unsettled) },
 	"stuckReceivers":  func(a *traffic.Address) any { return uint32(a.StuckReceivers) },
 
-	"received":   func(a *traffic.Address) any { return a.Balance.Received },
+	"received":   func(a *traffic.Address) any { return a.Balance.Messages.Received },
 	"accepted":   endedAs(links.FateAccepted),
 	"rejected":   endedAs(links.FateRejected),
 	"released":   endedAs(links.FateReleased),
@@ -70,7 +70,8 @@ var trafficGetters = getters[traffic.Address]{
 	"expired":    endedAs(links.FateExpired),
 	"discarded":  endedAs(links.FateDiscarded),
 	"dropped":    endedAs(links.FateDropped),
-	"underWay":   func(a *traffic.Address) any { return uint64(a.Balance.UnderWay()) },
+	"underWay":   func(a *traffic.Address) any { return uint64(a.Balance.Messages.UnderWay()) },
+	"lostCopies": func(a *traffic.Address) any { return a.Balance.Messages.LostCopies },
 
 	"failedAttempts":       func(a *traffic.Address) any { return a.Balance.FailedAttempts },
 	"lastFailure":          func(a *traffic.Address) any { return orNil(lastFailure(a).Outcome) },
@@ -86,8 +87,9 @@ var trafficGetters = getters[traffic.Address]{
 
 	"rateLimitedSenders": func(a *traffic.Address) any { return uint32(a.RateLimited) },
 
-	"storedJobs":  func(a *traffic.Address) any { return uint64(a.StoredJobs) },
-	"storedBytes": func(a *traffic.Address) any { return uint64(a.StoredBytes) },
+	"storedJobs":   func(a *traffic.Address) any { return uint64(a.StoredJobs) },
+	"storedBytes":  func(a *traffic.Address) any { return uint64(a.StoredBytes) },
+	"storedFailed": func(a *traffic.Address) any { return a.StoredFailed },
 }
 
 func retryingJobs(a *traffic.Address) any {
@@ -133,7 +135,7 @@ func workQueueSettings(a *traffic.Address) any {
 }
 
 func endedAs(f links.Fate) func(*traffic.Address) any {
-	return func(a *traffic.Address) any { return a.Balance.Ended[f] }
+	return func(a *traffic.Address) any { return a.Balance.Messages.Ended[f] }
 }
 
 func lastFailure(a *traffic.Address) links.Failure {

@@ -52,7 +52,8 @@ func (*Desk) getProblemGroups(q *request) (*reply, error) {
 
 // reportFields are the fields of a report in a request, in order. Each may be null.
 var reportFields = [...]string{
-	"router", "kind", "heading", "critical", "partial", "rank", "since", "waiting", "cause", "address", "subject", "connectionId", "text", "explains",
+	"router", "kind", "others", "critical", "partial", "rank", "since", "waiting", "cause", "address", "subject", "connectionId", "text", "explains",
+	"slowWorkers",
 }
 
 func decodeReport(i int, row any) (*triage.Report, error) {
@@ -63,7 +64,8 @@ func decodeReport(i int, row any) (*triage.Report, error) {
 	var r triage.Report
 	var kind string
 	targets := [len(reportFields)]any{
-		&r.Router, &kind, &r.Heading, &r.Critical, &r.Partial, &r.Rank, &r.Since, &r.Waiting, &r.Cause, &r.Address, &r.Subject, &r.Connection, &r.Text, &r.Explains,
+		&r.Router, &kind, &r.Others, &r.Critical, &r.Partial, &r.Rank, &r.Since, &r.Waiting, &r.Cause, &r.Address, &r.Subject, &r.Connection, &r.Text, &r.Explains,
+		&r.SlowWorkers,
 	}
 	for n, v := range values {
 		if !decodeField(v, targets[n]) {

@@ -12,7 +12,7 @@ func TestProblemGroups(t *testing.T) {
 		if explains != nil {
 			list = append(list, explains)
 		}
-		return []any{"A", kind, "Heading", false, nil, rank, int64(1), nil, cause, address, address, nil, nil, list}
+		return []any{"A", kind, nil, false, nil, rank, int64(1), nil, cause, address, address, nil, nil, list, nil}
 	}
 	with := func(field int, v any) []any {
 		return slices.Replace(report("crash", 0, nil, nil, nil), field, field+1, v)
@@ -35,7 +35,7 @@ func TestProblemGroups(t *testing.T) {
 		{"text", 400, "Body of request must be a map"},
 		{m(), 400, "'reports' must be a list"},
 		{m("reports", []any{}, "selected", "yes"), 400, "'selected' must be a boolean"},
-		{m("reports", []any{incident[0], []any{"A"}}), 400, "Report 1 must be a list of the 14 fields [router kind "},
+		{m("reports", []any{incident[0], []any{"A"}}), 400, "Report 1 must be a list of the 15 fields [router kind "},
 		{m("reports", []any{"A"}), 400, "Report 0 must be a list"},
 		{m("reports", []any{with(1, true)}), 400, "The field 'kind' of report 0 has the wrong type"},
 		{m("reports", []any{with(3, "yes")}), 400, "The field 'critical' of"},

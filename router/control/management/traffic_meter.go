@@ -44,7 +44,7 @@ func (m *trafficMeter) totals(rows []traffic.Address, total links.BalanceCounts)
 			{Key: "fromBrokers", Value: m.sum.FromBrokers}, {Key: "toBrokers", Value: m.sum.ToBrokers},
 			{Key: "waiting", Value: waiting}, {Key: "unsettled", Value: unsettled},
 		}
-		totals = append(totals, balanceTotals(total)...)
+		totals = append(totals, balanceTotals(total.Messages)...)
 		if lost {
 			totals = append(totals, encoding.Map{{Key: "incomplete", Value: true}}...)
 		}
@@ -53,8 +53,8 @@ func (m *trafficMeter) totals(rows []traffic.Address, total links.BalanceCounts)
 }
 
 // balanceTotals returns the router's own totals of message outcomes, which need no readings.
-func balanceTotals(sum links.BalanceCounts) encoding.Map {
-	totals := encoding.Map{{Key: "underWay", Value: uint64(sum.UnderWay())}}
+func balanceTotals(sum links.MessageCounts) encoding.Map {
+	totals := encoding.Map{{Key: "underWay", Value: uint64(sum.UnderWay())}, {Key: "lostCopies", Value: sum.LostCopies}}
 	for f := range links.Fates {
 		totals = append(totals, encoding.Map{{Key: f.String(), Value: sum.Ended[f]}}...)
 	}

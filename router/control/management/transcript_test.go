@@ -137,10 +137,10 @@ func (*reporting) FindSubscriptions(func(*measure.Subscription) bool) []measure.
 }
 
 func testBalance() links.BalanceCounts {
-	return links.BalanceCounts{Received: 100, FailedAttempts: 9, Ended: [links.Fates]uint64{
+	return links.BalanceCounts{FailedAttempts: 9, Messages: links.MessageCounts{Received: 100, LostCopies: 2, Ended: [links.Fates]uint64{
 		links.FateAccepted: 1, links.FateRejected: 2, links.FateReleased: 3, links.FateModified: 4,
 		links.FatePresettled: 5, links.FateExpired: 6, links.FateDiscarded: 7, links.FateDropped: 8,
-	}}
+	}}}
 }
 
 var testOutcomes = measure.Outcomes{Accepted: 21, Rejected: 22, Released: 23, Modified: 24, Presettled: 25, DroppedPresettled: 26, Delayed: 27, VeryDelayed: 28}

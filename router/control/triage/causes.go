@@ -2,7 +2,6 @@ package triage
 
 import (
 	"slices"
-	"strings"
 
 	"sluice/router/control/measure"
 )
@@ -13,8 +12,8 @@ const lossSeconds = 30
 
 // RootCauses returns the sorted reports without those that repeat the cause of an earlier one, or that another one explains.
 //
-// A partial report is no repetition, and replaces the reports of its cause that are not partial. A missing receiver is listed
-// even when another problem may explain it, but after that problem.
+// A partial report is no repetition, and replaces the reports of its cause that are not partial. A missing receiver and a
+// dominant sender are listed even when another problem may explain them, but after that problem.
 func RootCauses(sorted []*Report) (roots []*Report) {
 	explained := explainedCauses(sorted)
 	listed := make(map[string]bool)
@@ -30,7 +29,7 @@ func RootCauses(sorted []*Report) (roots []*Report) {
 		case cause != "" && listed[cause] && !r.Partial:
 		case !explained[cause]:
 			roots = append(roots, r)
-		case r.Kind == measure.NoReceivers:
+		case r.Kind == measure.NoReceivers, r.Kind == measure.DominantSender:
 			effects = append(effects, r)
 		}
 		listed[cause] = true
@@ -94,20 +93,34 @@ type fault struct {
 	address            string
 	kind               measure.ProblemKind // empty for any fault that keeps jobs from being done
 	router, connection string              // empty for any receiver
+	cause              string              // set instead of the other fields: a cause that the report explains
 }
 
 // faults returns the faults that r is evidence of.
-func (r *Report) faults() []fault {
+func (r *Report) faults() (list []fault) {
 	if r.Address == "" {
 		return nil
 	}
 	switch r.Kind {
 	case measure.StuckReceiver:
-		return []fault{{address: r.Address}, {address: r.Address, kind: r.Kind}, {r.Address, r.Kind, r.Router, r.Connection}}
+		list = []fault{{address: r.Address}, {address: r.Address, kind: r.Kind}, r.stuckReceiverOf(r.Address), r.stuckReceiverOf("")}
 	case measure.FailingMessages, measure.NoReceivers:
-		return []fault{{address: r.Address}}
+		list = []fault{{address: r.Address}}
+	case measure.SlowSubscriber, measure.StuckGroup:
+	default:
+		return nil
 	}
-	return nil
+	for _, cause := range r.Explains {
+		if cause != "" {
+			list = append(list, fault{cause: cause})
+		}
+	}
+	return list
+}
+
+// stuckReceiverOf returns the fault that the client of r is stuck, at an address or, if that is empty, at any.
+func (r *Report) stuckReceiverOf(address string) fault {
+	return fault{address: address, kind: measure.StuckReceiver, router: r.Router, connection: r.Connection}
 }
 
 // followsFrom returns the fault of which r would be an effect, or the zero fault.
@@ -116,8 +129,14 @@ func (r *Report) followsFrom() fault {
 	case r.Kind == measure.GivenUpJobs, r.Kind == measure.DeadLetters:
 		return fault{address: r.Address}
 	case r.Kind == measure.FailingMessages && r.Connection != "":
-		return fault{r.Address, measure.StuckReceiver, r.Router, r.Connection}
-	case r.Kind == measure.SlowSubscriber && strings.HasPrefix(r.Heading, "Workers of "): // they do the stuck worker's share too
+		return r.stuckReceiverOf(r.Address)
+	case r.Kind == measure.StuckGroup && r.Connection != "":
+		return r.stuckReceiverOf("")
+	case r.Kind == measure.StuckGroup: // its job is at another router, or has failed
+		return fault{address: r.Address}
+	case r.Kind == measure.DominantSender:
+		return fault{cause: r.Cause}
+	case r.Kind == measure.SlowSubscriber && r.SlowWorkers: // they do the stuck worker's share too
 		return fault{address: r.Address, kind: measure.StuckReceiver}
 	}
 	return fault{}

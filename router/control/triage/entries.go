@@ -85,7 +85,7 @@ func group(reports []*Report) (entries []*Entry) {
 	}
 	for _, r := range effects {
 		root := r
-		for evidence[root.followsFrom()] != nil { // the longest chain is dead letters, failing messages, a stuck receiver
+		for evidence[root.followsFrom()] != nil { // each chain ends, at the latest, at a stuck receiver
 			root = evidence[root.followsFrom()]
 		}
 		e := byKey[root.groupKey()]

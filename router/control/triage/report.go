@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"strconv"
-	"strings"
 
 	"sluice/router/control/measure"
 	"sluice/router/control/schema"
@@ -15,12 +13,14 @@ import (
 type Report struct {
 	Router   string
 	Kind     measure.ProblemKind
-	Heading  string // only its first 20 characters matter
 	Critical bool
 	Partial  bool // the report has facts about its cause that only its router knows
 	Rank     int64
 	Since    int64 // Unix time
 	Waiting  int64
+
+	Others      int64 // the number of unlisted problems that the report stands for, or 0
+	SlowWorkers bool  // it is about the workers of a queue, and not about a subscriber
 
 	// These are only compared for equality, so a caller may replace each distinct value with a shorter one.
 	Cause, Address, Subject, Connection, Text string
@@ -63,11 +63,4 @@ func (r *Report) cause() string {
 }
 
 // count returns 1, or the number of problems that r stands for because its router does not list them.
-func (r *Report) count() int {
-	number, _, found := strings.Cut(r.Heading, " more of ")
-	n, err := strconv.Atoi(number)
-	if !found || err != nil {
-		return 1
-	}
-	return n
-}
+func (r *Report) count() int { return int(max(r.Others, 1)) }

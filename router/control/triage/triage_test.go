@@ -82,7 +82,7 @@ func TestReportAccountsForAnother(t *testing.T) {
 		{lost, Report{Kind: measure.NoReceivers, Since: -31}, false},
 		{Report{Kind: measure.CertificateEnds}, Report{Kind: measure.NoReceivers}, false},
 		{lost, Report{Kind: measure.FailingMessages}, false},
-		{lost, Report{Kind: measure.FailingMessages, Heading: "2 more of kind failing-messages"}, true},
+		{lost, Report{Kind: measure.FailingMessages, Others: 2}, true},
 		{lost, Report{Kind: measure.FailingMessages, Cause: "a"}, true},
 
 		{Report{Cause: "a"}, Report{Cause: "a"}, true},
@@ -106,7 +106,9 @@ func TestEntries(t *testing.T) {
 		return r
 	}
 	client := func(router, id string) func(*Report) { return func(r *Report) { r.Router, r.Connection = router, id } }
-	heading := func(text string) func(*Report) { return func(r *Report) { r.Heading = text } }
+	workers := func(r *Report) { r.SlowWorkers = true }
+	backlog := func(r *Report) { r.Cause = "backlog" }
+	explains := func(r *Report) { r.Explains = []string{"backlog"} }
 	since := func(seconds int64) func(*Report) { return func(r *Report) { r.Since = seconds } }
 	lost := func(id string, seconds int64) *Report { return at(id, measure.LostRouter, id, since(seconds)) }
 	for name, c := range map[string]struct {
@@ -135,13 +137,25 @@ func TestEntries(t *testing.T) {
 			"c > a b",
 		},
 		"slow workers": {
-			[]*Report{at("a", stuck, "q"), at("b", measure.SlowSubscriber, "q", heading(`Workers of "q"`)), at("c", measure.SlowSubscriber, "q")},
+			[]*Report{at("a", stuck, "q"), at("b", measure.SlowSubscriber, "q", workers), at("c", measure.SlowSubscriber, "q")},
+			"a > b; c",
+		},
+		"group at the stuck receiver": {
+			[]*Report{at("a", stuck, "p", client("A", "1")), at("b", measure.StuckGroup, "q", client("A", "1")), at("c", measure.StuckGroup, "q", client("A", "2"))},
+			"a > b; c",
+		},
+		"group behind another router": {
+			[]*Report{at("a", stuck, "q", client("B", "1")), at("b", measure.StuckGroup, "q"), at("c", measure.StuckGroup, "p")},
+			"a > b; c",
+		},
+		"lone sender": {
+			[]*Report{at("a", measure.SlowSubscriber, "t/#", explains), at("b", measure.DominantSender, "t/x", backlog), at("c", measure.DominantSender, "t/x")},
 			"a > b; c",
 		},
 		"three of a kind": {[]*Report{at("a", stuck, "a"), at("b", stuck, "b"), at("c", stuck, "c"), {Text: "d", Kind: stuck, Critical: true}}, "a; b; c; d"},
 		"many of a kind": {
 			[]*Report{
-				at("a", stuck, "a"), at("b", stuck, "b"), at("c", stuck, "c"), at("d", stuck, "d"), at("e", stuck, "", heading("20 more of kind stuc")),
+				at("a", stuck, "a"), at("b", stuck, "b"), at("c", stuck, "c"), at("d", stuck, "d"), at("e", stuck, "", func(r *Report) { r.Others = 20 }),
 				at("f", measure.DeadLetters, "d"),
 			},
 			"a (23 more of this kind: b c d) (1 of kind dead-letters as a result: f)",

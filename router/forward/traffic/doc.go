@@ -18,19 +18,20 @@
 //
 // # Special cases in the balance
 //
-// An address's balance is the account of its messages by outcome, which "sluice stat traffic" shows. Unlike its figure
+// An address's balance is the account of its messages by outcome, which "sluice stat traffic" shows. A message has one outcome
+// there, however many copies are made of it, and only lost copies count in addition. Unlike the balance's figure
 // received, the figure sent leaves out messages that were refused on arrival or had no address, and counts a reply at its
 // requester's router. Names are listed without a leading slash.
 //
 //   - A message on a link route counts under the address of its link. If the link ends before the outcome, the message is
 //     modified, and a pre-settled message that is lost counts again as dropped. Routed links without an address are in no balance.
-//   - Each subscription that is skipped for slow filters counts one dropped copy, even if its filter would not have matched.
-//   - Further copies that another router makes for a wildcard count under its pattern. Discarded messages are listed under the
+//   - Each subscription that is skipped for slow filters counts one lost copy, even if its filter would not have matched.
+//   - The lost copies of a wildcard at another router count under its pattern. Discarded messages are listed under the
 //     name of their topic, even if the topic's other messages count under "(other topics)".
 //   - Messages that the router holds for a transaction count from the commit, and again if the router has to resend them.
 //     Messages that go straight to a broker count with the broker's outcome, even if they are rolled back later.
 //   - Loss at a later router: a reply that a temporary queue has accepted, or a pre-settled multicast that has crossed an edge
-//     connection, already counts as delivered. The router that loses it, or whose selectors discard it, counts one more copy.
+//     connection, already counts as delivered. The router that loses it counts a lost copy.
 //   - A message is dropped if it fails and nobody will resend it: it was pre-settled, aborted, already accepted or one copy of
 //     several, or its sender has left or ignores outcomes.
 //   - A tenant's anonymous messages that the policy refuses count under "(other addresses)".

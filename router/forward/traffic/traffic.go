@@ -48,13 +48,14 @@ type Address struct {
 	BrokerSenders, BrokerReceivers     int
 	Waiting, Unsettled, StuckReceivers int
 
-	Balance     links.BalanceCounts
-	LastFailure *links.Failure // of a receiver here; nil for none
-	DeadLetters uint64         // jobs that this router has moved from the address to a dead-letter address
-	RateLimited int            // senders that wait for their turn under their user's rate limit
-	StoredJobs  int            // on this router's disk
-	StoredBytes int64
-	workQueue   *WorkQueue // unexported, because public signatures lead to Address
+	Balance      links.BalanceCounts
+	LastFailure  *links.Failure // of a receiver here; nil for none
+	DeadLetters  uint64         // jobs that this router has moved from the address to a dead-letter address
+	RateLimited  int            // senders that wait for their turn under their user's rate limit
+	StoredJobs   int            // on this router's disk
+	StoredBytes  int64
+	StoredFailed uint64     // stored jobs that were given up, became dead letters or were damaged
+	workQueue    *WorkQueue // unexported, because public signatures lead to Address
 }
 
 // WorkQueueOf returns the description of a work queue, or nil for another address.

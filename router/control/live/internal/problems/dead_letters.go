@@ -46,19 +46,46 @@ func (s *Snapshot) deadLettersOf(d *DeadLetters) measure.Problem {
 	}
 	if unread := s.unreadAt(d.To); unread != nil && d.Count > 0 {
 		p.Waiting = unread.DeadLetters
-		sentences = append(sentences, fmt.Sprintf("nobody receives from %q, so it holds %s at router %s",
-			Short(d.To), Count(unread.DeadLetters, "dead letter"), s.ID))
+		sentences = append(sentences, s.whyUnread(d.To, Count(unread.DeadLetters, "dead letter")))
 	}
 	for i, sentence := range sentences[1:] {
 		sentences[i+1] = strings.ToUpper(sentence[:1]) + sentence[1:]
 	}
 	p.Text = strings.Join(sentences, ". ")
+	if d.Worker == nil {
+		s.nameFailedWorker(&p)
+	}
 	p.Advice = "Fix the worker, or correct the jobs"
 	if d.Count > 0 && !strings.HasPrefix(d.Cause, "was rejected") {
 		p.Advice = "Check the workers, and the queue's retrySeconds and the jobs' ttl"
 	}
 	p.Advice += fmt.Sprintf(". Keep a reader running on %q, and submit its jobs again with sluice send --resubmit. See the outcomes", Short(d.To))
 	return p
+}
+
+// whyUnread returns a sentence about the dead letters that wait at an address. It blames a missing reader only if nothing else keeps
+// them from one.
+func (s *Snapshot) whyUnread(name, letters string) string {
+	held := fmt.Sprintf("%q holds %s at router %s", Short(name), letters, s.ID)
+	switch refused := s.refusedReceiver(name); {
+	case s.forbids(name):
+		return fmt.Sprintf("the address %s, because %s", held, s.uplinkRefusalText(name))
+	case s.NoUplink:
+		return fmt.Sprintf("the address %s, which has no uplink", held)
+	case refused != nil:
+		return fmt.Sprintf("the address %s, which does not let %s receive from it%s", held, refusedPeer(refused), refusalCause(refused))
+	}
+	return fmt.Sprintf("nobody receives from %q, so it holds %s at router %s", Short(name), letters, s.ID)
+}
+
+// nameFailedWorker adds to a problem about given-up jobs the last worker of this router that has failed a job of that queue.
+func (s *Snapshot) nameFailedWorker(p *measure.Problem) {
+	w, known := s.FailedWorkers[p.Name]
+	if !known {
+		return
+	}
+	p.Peers = []string{cmp.Or(w.Container, w.User)}
+	p.Text += fmt.Sprintf(". The last worker to fail a job at router %s was %s", s.ID, partyText(w))
 }
 
 // unreadAt returns the address with this name if dead letters wait there because it has no receiver, and otherwise nil.

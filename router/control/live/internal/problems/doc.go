@@ -14,6 +14,7 @@
 //     and the workers' router sees the backlog grow.
 //   - A dominant sender is reported only while its router sees its messages being finished. An edge router may not see that for
 //     pre-settled messages to a very slow subscriber.
+//   - While a backlog shrinks, only the router of its senders knows whether they are held back, so that router reports the slow workers.
 //   - A topic counts as misspelt if it differs from a subscribed topic by one letter, not the last, in a word of four or more.
 //   - A persistent refusal does not count one client's single burst of requests for different addresses. A peer that leaves
 //     before it chooses a SASL mechanism is a problem from the third time on. Timeouts are not refusals, except that of an idle

@@ -73,7 +73,7 @@ func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) 
 	p := aboutAddress(a.Key, a.Peers...)
 	name := Short(p.Name)
 	senders := a.whoWaits()
-	p.Waiting = a.Waiting
+	p.Waiting, p.Buffered = a.Waiting, a.Accepts && a.Senders == 0
 	for i := range s.AutoLinks {
 		if l := &s.AutoLinks[i]; !l.In && l.Address == p.Name && l.Oper != "active" {
 			p.Text = fmt.Sprintf("address %q has no link to its queue, and %s at router %s", name, senders, s.ID)

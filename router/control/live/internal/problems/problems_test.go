@@ -186,7 +186,8 @@ func TestRules(t *testing.T) {
 		"isolated":           {Snapshot{Sites: []Site{{ID: "B"}, {ID: "C"}}}, "2 are missing, including B, C"},
 		"flapping":           {Snapshot{Interruptions: interrupted(3)}, "stalled 3 times"},
 		"interrupted":        {Snapshot{Interruptions: interrupted(2)}, ""},
-		"refused login":      {Snapshot{Refusals: logins(refusals.Authentication, 1)}, "refused 1 login of a client"},
+		"refused login":      {Snapshot{Refusals: logins(refusals.Authentication, 3)}, "refused 3 logins of a client"},
+		"mistyped password":  {Snapshot{Refusals: logins(refusals.Authentication, 1)}, ""},
 		"broken handshake":   {Snapshot{Refusals: logins(refusals.Mechanisms, 2)}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -14,6 +14,8 @@ import (
 // maxExplained is the number of causes at which a problem stops adding to its list Explains.
 const maxExplained = 16
 
+const slowWorkersHeading = "Workers of %q do not keep up"
+
 // stuckClients groups the stuck links by connection. It leaves out links to other routers, because the router that has the
 // receiver reports the problem.
 func (s *Snapshot) stuckClients() [][]*Link {
@@ -175,10 +177,31 @@ func (s *Snapshot) slowSubscriber(all []*SlowSubscriber) measure.Problem {
 		p.Command = seeSubscriptions + " --all"
 	}
 	if first.Queue {
-		p.Heading = fmt.Sprintf("Workers of %q do not keep up", measure.Cut(name, maxHeadingName))
-		p.Advice, p.Command = "Add workers, or speed them up. See the workers", withPattern(seeLinks, name)+" --all"
+		blameWorkers(&p)
 	}
 	return p
+}
+
+// blameWorkers gives a problem the heading and the advice for the slow workers of a queue.
+func blameWorkers(p *measure.Problem) {
+	p.Heading, p.SlowWorkers = fmt.Sprintf(slowWorkersHeading, measure.Cut(p.Name, maxHeadingName)), true
+	p.Advice, p.Command = "Add workers, or speed them up. See the workers", withPattern(seeLinks, p.Name)+" --all"
+}
+
+// heldQueues finds the queues that hold back their senders. The router of the workers cannot see that while the backlog shrinks
+// between two grants of credit. When it does report the workers, its problem explains this one.
+func heldQueues(s *Snapshot) (list []finding) {
+	for _, q := range s.HeldQueues {
+		list = append(list, finding{key: "senders " + q.Key, since: q.Since, describe: func() measure.Problem {
+			p := aboutAddress(q.Key, q.Sender)
+			p.Cause, p.Waiting = backlogCause(p.Name), q.InFlight
+			p.Text = fmt.Sprintf("senders to %q are held back at router %s, because workers at other routers take only %s from them, and are %s behind",
+				Short(p.Name), s.ID, rateText(q.Rate), Count(q.InFlight, "message"))
+			blameWorkers(&p)
+			return p
+		}})
+	}
+	return sortedByKey(list)
 }
 
 func rateText(rate float64) string {

@@ -17,6 +17,8 @@ const (
 	// minUnanswered is the number of times that a host must disconnect before choosing a SASL mechanism for that to be a
 	// problem. A single case may just be a broken connection.
 	minUnanswered = 3
+	// minWrongLogins is the number of failed logins of one user, or from one host, that is a problem. Fewer may be typing mistakes.
+	minWrongLogins = 3
 	// A rule's refusals persist if one peer was refused minRetries times over the short grace period, or if there are
 	// minRefusals in all.
 	minRetries  = 3
@@ -96,12 +98,23 @@ func refusedLogins(s *Snapshot) (list []finding) {
 		ended := refusals.AtLimit(&r.Refusal) && !s.stillRefused(r)
 		return user + "@" + host, r.AtLogin && r.Unresolved > 0 && !ended
 	})
+	byUser, byHost := make(map[string]uint64), make(map[string]uint64)
 	for _, group := range groups {
 		r := sumRefusals(group)
+		user, host := userAndHost(&r)
+		byUser[user] += r.Count
+		byHost[host] += r.Count
+	}
+	isOtherRefusal := func(r *refusals.Row) bool { return r.Rule != refusals.Authentication }
+	for _, group := range groups {
+		r := sumRefusals(group)
+		user, host := userAndHost(&r)
 		if len(group) == 1 && r.Rule == refusals.Mechanisms && r.Count < minUnanswered {
 			continue
 		}
-		user, host := userAndHost(&r)
+		if max(byUser[user], byHost[host]) < minWrongLogins && !slices.ContainsFunc(group, isOtherRefusal) {
+			continue
+		}
 		advice := "Correct the client's credentials or rights, or block its host"
 		if refusals.AtLimit(&r) {
 			advice = "Close connections that are not needed, or raise the limit"

@@ -151,6 +151,10 @@ var rules = []rule{
 		others: "other subscriptions at router %s slow down their publishers", seeAll: seeStuckLinks,
 	},
 	{
+		kind: measure.SlowSubscriber, find: heldQueues, heading: slowWorkersHeading,
+		others: "other queues hold back their senders at router %s", seeAll: seeStuckLinks,
+	},
+	{
 		kind: measure.RedeliveryQuota, find: fullQuotas, heading: "Redelivery quota of %q is full",
 		others: "other addresses at router %s wait for receivers to settle", seeAll: seeAddresses,
 	},

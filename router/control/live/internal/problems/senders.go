@@ -193,8 +193,8 @@ func unsettledLimits(s *Snapshot) (list []finding) {
 	return list
 }
 
-// dominantSenders finds the senders that congest an address. They have no Cause, because each router knows only its own
-// clients, and a list of the mesh must show them all.
+// dominantSenders finds the senders that congest an address. Each router knows only its own clients, so a list of the mesh must
+// show them all. A sender that is alone at its router may only be sending a batch, so it is listed as a part of the backlog.
 func dominantSenders(s *Snapshot) (list []finding) {
 	for i := range s.DominantSenders {
 		d := &s.DominantSenders[i]
@@ -222,6 +222,12 @@ func (s *Snapshot) dominantSender(d *DominantSender) measure.Problem {
 	if d.Limit > 0 {
 		p.Advice = fmt.Sprintf("Fix the sender, add receivers, or lower maxMessagesPerSecond in the sender's user group from %d. "+
 			"To close its connection", d.Limit)
+	}
+	if d.Alone {
+		p.Cause, p.Partial = backlogCause(name), true
+		p.Heading = "One sender outpaces its receivers"
+		p.Advice = "A batch needs no action. If other senders wait behind it, add receivers, or limit its user with maxMessagesPerSecond. See the senders"
+		p.Command = withPattern(seeTraffic, name) + " --all"
 	}
 	return p
 }

@@ -77,10 +77,12 @@ type Snapshot struct {
 	FullQuotas      []FullQuota
 	FetchedBacklogs []FetchedBacklog
 	SlowSubscribers []SlowSubscriber
+	HeldQueues      []HeldQueue
 	DominantSenders []DominantSender
 	FilterBacklogs  []FilterBacklog
 	Losses          []Loss
 	DeadLetters     []DeadLetters
+	FailedWorkers   map[string]failures.Party // by address, the last receiver at this router that has failed a message lately
 	UnmatchedTopics []UnmatchedTopic
 	PendingChanges  []PendingChange
 }
@@ -189,6 +191,7 @@ type BlockedAddress struct {
 	DeadLetters      int     // dead letters among the waiting messages
 	Peers            []*Peer // the peer of each incoming link
 	Unread           bool    // dead letters wait, and it has no receiver
+	Accepts          bool    // it accepts jobs without waiting for a worker
 	DurableJobs      bool    // senders wait because their jobs are durable, although the queue accepts others on arrival
 	DeliveredHere    bool    // a client of this router has received messages from it
 }
@@ -230,6 +233,16 @@ type SlowSubscriber struct {
 	Behind int     // messages
 }
 
+// A HeldQueue is a queue whose senders at this router have been held back for StuckAfter, because workers at other routers finish its
+// jobs slowly.
+type HeldQueue struct {
+	Key      string
+	Sender   *Peer // the one with the most jobs
+	Since    time.Time
+	Rate     float64 // jobs a second that are finished
+	InFlight int
+}
+
 // A DominantSender is a user, or an anonymous client, that sends faster than the receivers take its messages, and has most of
 // the messages that this router's clients have in flight to the address.
 type DominantSender struct {
@@ -239,6 +252,7 @@ type DominantSender struct {
 	Since time.Time
 	Rate  float64 // messages a second that are finished
 	Limit int     // the user's maxMessagesPerSecond; 0 for none
+	Alone bool    // this router knows of no other sender, although there may be some
 
 	InFlight, Total int64 // messages of this sender, and of all clients of this router
 }

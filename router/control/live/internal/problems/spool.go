@@ -35,7 +35,10 @@ func failingSpool(s *Snapshot) []finding {
 	}
 	q := &s.Spool.Queues[i]
 	text := fmt.Sprintf("router %s cannot write or read the stored jobs of %q, so they and their senders wait: %s", s.ID, Short(q.Name), errorText(q.Err.Error()))
-	return s.aboutSpool("failing", true, text, "Check the disk and its free space. The router goes on by itself when the disk works again. See the log", "sluice stat log")
+	return []finding{found(measure.Problem{
+		Key: "failing", Type: "router", Entity: s.ID, Name: s.ID, Address: q.Name, Critical: true, Text: text,
+		Advice: "Check the disk and its free space. The router goes on by itself when the disk works again. See the log", Command: s.here("sluice stat log"),
+	})}
 }
 
 // spoolAdvice says how to get more room.
@@ -92,6 +95,7 @@ func orphanedQueues(s *Snapshot) []finding {
 	return s.aboutStoredQueues(func(q *spool.QueueStatus) bool { return q.Orphaned }, func(q *spool.QueueStatus, p *measure.Problem) {
 		p.Text = fmt.Sprintf("router %s has %s of %q on its disk, but its configuration no longer has that work queue or declared subscription",
 			s.ID, Count(q.Jobs, "job"), Short(q.Name))
+		p.Buffered = true
 		p.Advice = "Restore its address section until workers have finished the jobs. See the backlog"
 	})
 }

@@ -32,7 +32,7 @@ func (s *Snapshot) absentSubscription(a Absence) measure.Problem {
 	spec, _ := subscription.ParseKey(a.Key)
 	p := aboutAddress(a.Key)
 	p.Cause = "absent/" + Digest(a.Key)
-	p.Waiting = a.Waiting
+	p.Waiting, p.Buffered = a.Waiting, !a.Holds
 	lifetime, whoWaits := measure.Durable, Count(a.Waiting, "message")+" wait"
 	if a.Declared {
 		lifetime = measure.Declared

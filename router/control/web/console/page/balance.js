@@ -7,7 +7,7 @@ import { number, rate } from "./words.js";
 /** @typedef {import("./types.js").Entity} Entity */
 /** @typedef {import("./history.js").History} History */
 
-/** @type {Record<string, {label: string, meaning: string}>} By attribute. They add up to what was received. */
+/** @type {Record<string, {label: string, meaning: string}>} By attribute. Each message counts under one of them. */
 const PARTS = {
   accepted: { label: "Accepted", meaning: "A receiver accepted them." },
   presettled: { label: "Pre-settled", meaning: "They were delivered without an outcome." },
@@ -21,7 +21,7 @@ const PARTS = {
 };
 export const FAILURES = ["rejected", "released", "modified", "expired", "discarded", "dropped"];
 export const OUTCOMES = ["accepted", "presettled", ...FAILURES];
-export const BALANCE = [...OUTCOMES, "underWay", "failedAttempts"];
+export const BALANCE = [...OUTCOMES, "underWay", "failedAttempts", "lostCopies", "storedFailed"];
 
 /** @type {(figures: Entity, names: string[]) => number} */
 export const sumOf = (figures, names) => names.reduce((sum, name) => sum + (figures[name] ?? 0), 0);
@@ -62,8 +62,13 @@ export function balanceBar(figures) {
  * @param {import("./types.js").Content} [more] Shown below the figures.
  */
 export function balanceCard({ balances, history, withoutBalance }, subject, more) {
-  const counts = balances.get(subject), rates = outcomeRates(history, subject);
-  if (!counts) return null;
+  const all = balances.get(subject), allRates = outcomeRates(history, subject);
+  if (!all) return null;
+  // Lost copies are shown apart, so that the figures add up to the messages sent.
+  /** @type {Entity} */
+  const counts = { ...all, dropped: all.dropped - all.lostCopies };
+  /** @type {Entity} */
+  const rates = { ...allRates, dropped: allRates.dropped && Math.max(0, allRates.dropped - (history.rate(subject, "lostCopies") ?? 0)) };
   return h("section", { class: "card balance" },
     h("h2", {}, "Where messages went"),
     h("div", { class: "bars" },
@@ -71,6 +76,8 @@ export function balanceCard({ balances, history, withoutBalance }, subject, more
       h("span", {}, "Total"), balanceBar(counts), h("span", { class: "number" }, number(sumOf(counts, Object.keys(PARTS))))),
     h("dl", {}, Object.entries(PARTS).map(([name, { label, meaning }]) => h("div", { class: counts[name] ? name : "quiet", title: meaning },
       h("dt", {}, label), h("dd", {}, number(counts[name]), rates[name] > 0 && [" ", h("small", {}, rate(rates[name]))])))),
+    all.lostCopies > 0 && h("p", { class: "mild" }, `Lost copies: ${number(all.lostCopies)}. A subscriber has missed a message that counts under another outcome.`),
+    all.storedFailed > 0 && h("p", { class: "mild" }, `Failed after storing: ${number(all.storedFailed)}. These jobs count as accepted, but no worker has finished them.`),
     more,
     withoutBalance.length > 0 && h("p", { class: "quiet" }, `Qpid Dispatch does not count outcomes, so messages sent at ${withoutBalance.join(", ")} are missing.`));
 }

@@ -2,7 +2,7 @@
 
 import { triage, ungrouped } from "./triage.js";
 
-const NAMES = ["identity", "kind", "critical", "rank", "cause", "explains", "affectedType", "affected", "subject", "peers", "since", "heading", "text", "advice", "command", "address", "connectionId", "waiting", "partial"];
+const NAMES = ["identity", "kind", "critical", "rank", "cause", "explains", "affectedType", "affected", "subject", "peers", "since", "heading", "text", "advice", "command", "address", "connectionId", "waiting", "partial", "others", "slowWorkers"];
 
 /**
  * Makes a suggested command safe to paste on Windows. A Unix router puts names that peers have chosen in single quotes, which

@@ -16,12 +16,12 @@ import { addressOf, number } from "./words.js";
 /** @typedef {import("./selection.js").Selection} Selection */
 /** @typedef {{router: Router, connections: Rows, addresses: Rows, links?: Rows}} Answer Only routers without the traffic entity give links. */
 
-const COUNTERS = ["fromClients", "toClients", "fromBrokers", "toBrokers", ...OUTCOMES, "failedAttempts"];
+const COUNTERS = ["fromClients", "toClients", "fromBrokers", "toBrokers", ...OUTCOMES, "failedAttempts", "lostCopies"];
 const BACKLOG = ["waiting", "unsettled"];
 const SUMMED = [...COUNTERS, ...BACKLOG, "senders", "receivers", "brokerSenders", "brokerReceivers", "stuckReceivers", "paused", "deadLetters",
   "rateLimitedSenders"];
 const FLAGS = ["distribution", "dynamic", "linkRouted", "full"];
-const TRAFFIC = ["address", ...SUMMED, ...FLAGS, "workQueueSettings", "oldestJobSeconds", "storedJobs", "storedBytes", "underWay",
+const TRAFFIC = ["address", ...SUMMED, ...FLAGS, "workQueueSettings", "oldestJobSeconds", "storedJobs", "storedBytes", "storedFailed", "underWay",
   "lastFailure", "lastError", "lastFailureUser", "lastFailureContainer"];
 const CONNECTION = ["identity", "container", "role", "dir", "active", "bytesIn", "bytesOut"];
 /** An address is stuck when its backlog has not moved for this long. */

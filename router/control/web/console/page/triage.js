@@ -8,8 +8,6 @@ import { many } from "./words.js";
 
 /** The bytes of a request that are kept for everything but the reports. */
 const ENVELOPE = 512;
-/** The router looks only at so many characters of a heading. */
-const HEADING = 20;
 /** How many reports get a card if they cannot be grouped. */
 const MAX_UNGROUPED = 50;
 
@@ -41,9 +39,9 @@ class Tokens {
 function fieldsOf(p, tokens) {
   const integer = (/** @type {number | undefined} */ n) => (n ? long(BigInt(n)) : null);
   return [
-    p.router.id, p.kind, p.heading?.slice(0, HEADING), p.critical, p.partial, p.rank, integer(p.since), integer(p.waiting),
+    p.router.id, p.kind, integer(p.others), p.critical, p.partial, p.rank, integer(p.since), integer(p.waiting),
     ...[p.cause, p.address, p.subject, p.connection, p.text].map((name) => tokens.of(name)),
-    p.explains?.length ? p.explains.map((/** @type {string} */ cause) => tokens.of(cause)) : null,
+    p.explains?.length ? p.explains.map((/** @type {string} */ cause) => tokens.of(cause)) : null, p.slowWorkers,
   ];
 }
 

@@ -89,6 +89,7 @@ func (d *Delivery) KeepBackup(wait func(*Delivery)) {
 	s.onCredit, s.visited = false, nil // it is routed anew, when d has used up its credit
 	d.Content.Share(&s.Content)
 	s.Unmeter()
+	s.trail = d.trail.branchForLog()
 	d.backup = &backup{s, wait}
 	d.notes.fetch |= backupFlag
 }
@@ -117,6 +118,7 @@ func (d *Delivery) useBackup() {
 			s.Release()
 			return
 		}
+		s.updateLog(func(r *logRecord) { r.counts, r.reason = nil, "" }) // the failure of d is not final
 		s.state.Store(uint32(deliveryUnsettled))
 		s.retain(1) // for the table
 		(*tableInsertion)(s).HandlePost(nil)

@@ -9,6 +9,8 @@ type Budgets struct {
 	Trace *Tracer
 	// Tap, if not nil, points to a Tapper while the router has a tap.
 	Tap *atomic.Pointer[Tapper]
+	// Log, if not nil, is told what has become of each incoming message.
+	Log *MessageLog
 
 	// Capacity is the most deliveries of one incoming link that may be granted,
 	// undelivered or unsettled at a time.

@@ -12,8 +12,9 @@ import (
 
 // A Reserve is what remains of a published message for the subscriptions that the router may yet learn of. It has no lock.
 type Reserve struct {
-	copy    *Delivery // it has no outcome and counts against no link; nil if the bytes are not kept
-	awaited *Delivery // the delivery whose outcome is withheld, or nil
+	copy    *Delivery    // it has no outcome and counts against no link; nil if the bytes are not kept
+	awaited *Delivery    // the delivery whose outcome is withheld, or nil
+	logged  *Observation // of the message log, whose entry does not wait for copy; nil for none
 }
 
 // ReserveBytes returns the memory that a Reserve with a copy of d takes.
@@ -33,7 +34,7 @@ func (d *Delivery) Reserve(copies, withholds bool, by *transport.Conn) (rest *De
 		c.stopCountingOnLink(by)
 		c.Job().KeepApart()
 		d.from.holder().Charge(deliveryBytes)
-		r.copy = c
+		r.copy, r.logged = c, c.leaveLog()
 	}
 	if !withholds {
 		return d, r
@@ -71,6 +72,7 @@ func (r *Reserve) Job() *Delivery {
 		b.balance.enterCopies(1)
 	}
 	d := r.awaited
+	b.joinLog(r.logged, d != nil)
 	if d == nil {
 		r.copy.retain(1)
 		r.copy.addBranch(b, false)

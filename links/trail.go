@@ -27,6 +27,7 @@ type Trail struct {
 	Parent [8]byte // the span before this one; zero for none
 	Span   [8]byte
 
+	MessageID        string // empty if the message has none
 	Address          string
 	From             string // the container that has sent it
 	Size             int64
@@ -38,8 +39,9 @@ type Trail struct {
 	Legs   []Leg        // the first mostLegs
 	Copies int          // how many there are
 
-	observations []*Observation // of taps; constant once the message is forwarded
+	observations []*Observation // of the message log and of taps; constant once the message is forwarded
 	onlyTapped   bool           // the Tracer has not chosen it
+	isStored     bool           // see Job.NoteStored
 }
 
 // spans reports whether the message belongs to a trace. T may be nil.
@@ -173,9 +175,7 @@ func (r *Receiver) follow(d *Delivery) {
 	}
 	binary.BigEndian.PutUint64(trail.Span[:], rand.Uint64())
 	trail.Arrived, trail.From = d.Arrived, r.Conn().Remote().ContainerID
-	if trail.Address = r.info.Address; r.anonymous {
-		trail.Address = string(d.to)
-	}
+	trail.Address, trail.MessageID = r.addressOf(d), MessageIDIn(d.head(), d.format)
 	d.trail = trail
 }
 

@@ -2,6 +2,7 @@ package router
 
 import (
 	"sluice/router/control/config"
+	"sluice/router/control/live"
 	"sluice/router/control/logging"
 	"sluice/router/control/store"
 	"sluice/router/control/treatment"
@@ -15,6 +16,7 @@ func newSpool(o Options, sections *store.Store, rules *treatment.Rules, shared *
 	s := spool.New(spool.Options{
 		Directory: o.directory(), RouterID: c.ID, Limit: c.SpoolLimit, Disk: o.Disk, Table: shared.Table, Treatment: rules.Of,
 		Faults: shared.Faults, Log: o.Logs.Logger(logging.RouterCore).Sample(o.Logs.Throttle(logging.RouterCore, "spool")),
+		MessageLog: live.NewMessageLog(o.Logs, ""),
 	})
 	validate := sections.Addresses.Validate
 	sections.Addresses.Validate = func(tx *store.Tx, a *config.Address) error {

@@ -127,3 +127,14 @@ func missedEvent(outcome dropOutcome, loss lossCause, publisher publisherOutcome
 }
 
 func (why cause) rule() *dropRule { return &dropRules[why] }
+
+// dropReasons has the words of the message log for the causes that the outcome does not explain.
+var dropReasons = [causes]string{
+	causeSlow:         "its receiver was too slow",
+	causeSenderLeft:   "its sender left while the address was full",
+	causeUnread:       "the client does not read its replies",
+	causeShutdown:     "the router stopped",
+	causeNoWorker:     "its subscription ended",
+	causeUnsubscribed: "its subscription ended",
+	causeDroppedLoose: "its subscription ended",
+}

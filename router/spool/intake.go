@@ -188,6 +188,7 @@ func (in *intake) settle(n int, outcome messaging.DeliveryState) {
 		var c Counts
 		for _, a := range in.waiting[:n] {
 			c.Stored += uint64(a.d.Remaining())
+			a.d.Job().NoteStored()
 		}
 		in.q.tally.add(c)
 	}

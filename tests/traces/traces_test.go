@@ -140,6 +140,13 @@ func TestTraceOfTheSender(t *testing.T) {
 			if a.Name != "route orders" || a.Attributes["sluice.from"] != "shop" || a.Attributes["sluice.outcome"] != "accepted" {
 				t.Errorf("%+v", a)
 			}
+			var id any
+			if message.Properties != nil {
+				id = message.Properties.MessageID
+			}
+			if a.Attributes["messaging.message.id"] != id || b.Attributes["messaging.message.id"] != id {
+				t.Errorf("the message-id is %v, but the spans have %v and %v", id, a.Attributes, b.Attributes)
+			}
 			if len(b.Events) != 1 || b.Events[0]["name"] != "sent" || b.Events[0]["sluice.to"] != "worker" {
 				t.Errorf("%+v", b)
 			}

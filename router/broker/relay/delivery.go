@@ -17,6 +17,7 @@ type delivery struct {
 
 	posting *posting // as in its frames
 	request *request
+	logged  *links.LogEntry // nil unless the message log is on
 
 	// Guarded by the lock of the Receiver's connection.
 	arrived int64

@@ -164,6 +164,9 @@ func (r *Receiver) admit(f *frame) {
 			r.failTransaction(f, refusal)
 		}
 	}
+	if refusal != nil {
+		r.writeLog(r.logEntry(f), links.FateRejected.Result(), refusal.Error())
+	}
 	switch r.refusing = refusal != nil; {
 	case !r.refusing:
 		r.arrived++
@@ -246,9 +249,10 @@ func (r *Receiver) pull(f frame) {
 		if f.Settled {
 			r.Counters.Presettled++
 			r.ep.CountSettled(1)
+			r.writeLog(r.logEntry(&f), links.ResultUnknown, "a link route does not follow pre-settled messages")
 		} else if !f.Aborted {
 			r.current = &delivery{relay: r.relay, in: f.DeliveryID, arrived: r.Conn().Now, posting: f.posting, request: f.request}
-			r.current.fate = links.FatePresettled
+			r.current.fate, r.current.logged = links.FatePresettled, r.logEntry(&f)
 			if r.Far() {
 				r.current.count = deliveryCount(f.payload.Bytes())
 			}
@@ -288,6 +292,7 @@ func (r *Receiver) settled(d *delivery) {
 	if !d.done {
 		d.done = true
 		r.balance.End(d.fate)
+		r.logEnd(d)
 		r.unsettled--
 		if r.state == joined {
 			r.deferBatch() // which grants more, if that was what was missing

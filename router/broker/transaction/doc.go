@@ -15,6 +15,7 @@
 //	outbox.go       the held messages for one target
 //	receivers.go    whether held messages have receivers
 //	outcome.go      what an outcome means for a message that a commit has forwarded
+//	message_log.go  the entries of the message log for messages that no link ends
 //	retirement.go   outcomes that go to the broker through an auto-link
 //	states.go       the states and events of a transaction
 //	table.go        the transactions of one connection

@@ -40,6 +40,8 @@ type holding struct {
 	done     func(reason string) // the callback of Commit; called when the phase committing ends
 	problem  string              // why the commit fails; empty if nothing has failed for good
 	deferred bool                // EndBatch will be called
+
+	hasForwarded bool // it has reached the phase committing or lingering
 }
 
 // A phase is a stage in the life of a holding. It only goes forward, and each phase may be followed by ended.
@@ -226,7 +228,7 @@ func (h *holding) forward(next phase) {
 		h.plain.sending = make(map[*holding]struct{})
 	}
 	h.plain.sending[h] = struct{}{}
-	h.phase = next
+	h.phase, h.hasForwarded = next, true
 	h.progressed()
 	h.timer.Set(h.conn, retryInterval, h.tick)
 	h.EndBatch()

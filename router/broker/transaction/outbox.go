@@ -11,6 +11,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
+	"sluice/links/settle"
 )
 
 // A message is a message that a client has sent in a transaction, and that the router holds.
@@ -25,6 +26,7 @@ type message struct {
 	to      string // the address of a message from an anonymous link; set when it is sent
 
 	receivers Receivers // nil unless the commit needs the address to have a receiver
+	logged    *logged   // nil unless the message log is on
 }
 
 // An outbox has the messages of one transaction for one target. At the commit it sends them over a loopback link, as the
@@ -66,6 +68,7 @@ func (o *outbox) attach() (reason string) {
 		return fmt.Sprintf("%s takes no messages: %s", describe(o.info), refusal.Description)
 	}
 	o.link, o.sent = link, make(map[amqp.DeliveryNumber]*message)
+	link.SetMessageLog(withoutFailures(link.MessageLog()))
 	link.Overdraw() // detach may send the last messages without credit
 	h.conn.Loopback(link, "transaction", o)
 	link.Begin()
@@ -97,6 +100,7 @@ func (o *outbox) feed() {
 		const why = "could not be forwarded"
 		o.fail(o.oldest(), why)
 		o.lose(o.unfinished(), LostFailed, why)
+		o.logUnsent()
 		o.holding.x.delivered = o.holding.x.delivered || len(o.sent) > 0
 		o.queue = nil
 		o.released = nil
@@ -171,6 +175,9 @@ func (o *outbox) Disposed(first amqp.DeliveryNumber, n int, state messaging.Deli
 		}
 		if v.why != "" {
 			lost = append(lost, m)
+		}
+		if settle.IsFailure(&state) {
+			o.logFailure(m, "it "+v.why)
 		}
 	}
 	o.lose(lost, v.cause, v.why)
@@ -249,6 +256,7 @@ func (o *outbox) describe(m *message) string { return fmt.Sprintf("%.256q", o.ad
 // address then limits them like the messages of any sender that leaves.
 func (o *outbox) detach(flush bool) {
 	if o.link == nil {
+		o.logUnsent()
 		return
 	}
 	ep := o.link.Endpoint()
@@ -258,6 +266,7 @@ func (o *outbox) detach(flush bool) {
 		}
 		o.lose(o.queue, LostFailed, "could not be forwarded")
 	}
+	o.logUnsent()
 	for _, m := range o.sent {
 		m.frames = nil
 		o.holding.x.delivered = true

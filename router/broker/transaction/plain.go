@@ -153,6 +153,7 @@ func (p *Plain) Transfer(r *links.Receiver, t *frames.Transfer, payload []byte) 
 		x.Fail(fmt.Sprintf("a message for %s is larger than the max-message-size", describe(r.Info())))
 		return err
 	}
+	a.message.noteForLog(r, payload)
 	if a.holding.reserve(a.message, int64(len(payload))+frameCost) {
 		a.message.frames = append(a.message.frames, bytes.Clone(payload))
 	}
@@ -175,6 +176,7 @@ func (p *Plain) Transfer(r *links.Receiver, t *frames.Transfer, payload []byte) 
 func (p *Plain) Hold(r *links.Receiver, state messaging.DeliveryState, message []byte) messaging.DeliveryState {
 	a := p.begin(r, &frames.Transfer{State: state})
 	a.message.size = int64(len(message))
+	a.message.noteForLog(r, message)
 	if a.holding.reserve(a.message, a.message.size+frameCost) {
 		a.message.frames = [][]byte{message}
 	}
@@ -204,12 +206,16 @@ func (p *Plain) arrived(x *Transaction, r *links.Receiver, a *arrival) messaging
 		}
 		if refusal != nil {
 			x.Fail(fmt.Sprintf("a message for %s was refused: %s", describe(r.Info()), refusal.Description))
+			a.message.writeLog(links.FateRejected.Result(), refusal.Error())
 			return State(x.id, messaging.Rejected(refusal))
 		}
 		a.holding.send(r.Info(), a.message)
 		if !a.message.reply {
 			a.message.receivers = a.holding.require(r.Info(), envelope)
 		}
+	}
+	if !x.Active() {
+		a.message.writeLog(links.ResultRolledBack, "its transaction had failed or ended")
 	}
 	switch {
 	case x.Active():

@@ -10,11 +10,17 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
+	"sluice/links"
 	"sluice/router/control/config"
+	"sluice/router/control/logging"
+	"sluice/router/control/measure"
 )
 
 // mostLogged is the most bytes that are logged of a message.
 const mostLogged = 4096
+
+// maxLoggedContainer is the most bytes that are logged of a receiver's container-id.
+const maxLoggedContainer = 100
 
 // messageTracer returns a function that logs what a message says of itself, when its first frame comes or goes.
 func messageTracer(id uint64, log zerolog.Logger, wanted config.Components) func(bool, uint16, []byte) {
@@ -86,4 +92,33 @@ func describe(message []byte, wanted config.Components) string {
 		text = strings.ToValidUTF8(text[:mostLogged], "") + "…"
 	}
 	return text
+}
+
+// NewMessageLog returns the log of final outcomes for the connection with this name, which is empty for stored jobs.
+func NewMessageLog(logs *logging.Logs, conn string) *links.MessageLog {
+	write := func(entry links.LogEntry) {
+		log := logs.Logger(logging.Message)
+		e := log.Trace()
+		add := func(key, value string) {
+			if value != "" {
+				e.Str(key, value)
+			}
+		}
+		add("conn", conn)
+		add("id", entry.ID)
+		add("address", entry.Address)
+		add("outcome", string(entry.Result))
+		add("copies", entry.Copies)
+		add("reason", entry.Reason)
+		if entry.Told != messaging.StateNone && entry.Told != messaging.StateTransactional {
+			add("told", entry.Told.String())
+		}
+		for i, to := range entry.To {
+			entry.To[i] = measure.Cut(to, maxLoggedContainer)
+		}
+		slices.Sort(entry.To)
+		add("to", strings.Join(slices.Compact(entry.To), ","))
+		e.Msg("message ended")
+	}
+	return &links.MessageLog{Enabled: func() bool { return logs.Enabled(logging.Message, logging.Trace) }, Write: write}
 }

@@ -3,6 +3,7 @@ package tracing
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -128,6 +129,9 @@ func (m *message) span(t *links.Trail) {
 	m.time(spanEnd, t.Settled)
 	m.attribute(spanAttributes, "messaging.system", "amqp")
 	m.attribute(spanAttributes, "messaging.destination.name", t.Address)
+	if t.MessageID != "" {
+		m.attribute(spanAttributes, "messaging.message.id", strings.ToValidUTF8(t.MessageID, "\uFFFD"))
+	}
 	m.count(spanAttributes, "messaging.message.envelope.size", t.Size)
 	m.attribute(spanAttributes, "sluice.from", t.From)
 	if t.Copies > 1 {

@@ -12,6 +12,7 @@ import (
 	"sluice/links"
 	"sluice/router/broker/transaction"
 	"sluice/router/control/config"
+	"sluice/router/control/live"
 	"sluice/router/peer/admission"
 	"sluice/router/peer/drift"
 	"sluice/router/peer/edges"
@@ -42,7 +43,11 @@ func (s *Server) client(c *connection, _ *transport.Config, l *config.Limits) ad
 	}
 	peer := links.ClientPeer(s.cfg.ID, believe, annotate)
 	peer.Broker = c.Role == config.RoleRouteContainer
-	client := admission.NewClient(s.shared, s.budgets(l), peer, links.Endpoint)
+	budgets := s.budgets(l)
+	if l.LogMessages.Has("message-id") {
+		budgets.Log = live.NewMessageLog(s.logs, c.name())
+	}
+	client := admission.NewClient(s.shared, budgets, peer, links.Endpoint)
 	client.AllowTransactions(l.LocalTransactions, transaction.Limits{Timeout: l.TransactionTimeout, Bytes: l.MaxTransactionBytes})
 	return client
 }

@@ -58,6 +58,8 @@ type Options struct {
 	PipeBytes int
 	// LogLevels are kept among the recent lines of the log; 0 for none.
 	LogLevels logging.Mask
+	// Logs are the settings of single modules, from the router's start on.
+	Logs []logging.Setting
 	// Disk, if set, gives the routers a spool on this simulated disk.
 	Disk *spooltest.Disk
 	// Configure, if set, makes final changes to the configuration.
@@ -156,6 +158,11 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 	m.applyStreamAll(c)
 	levels := o.LogLevels
 	logs := logging.New(logging.Options{Stderr: io.Discard, Stdout: io.Discard, Levels: &levels})
+	for _, s := range o.Logs {
+		if err := logs.Set(s); err != nil {
+			m.T.Fatal(err)
+		}
+	}
 	options := router.Options{Config: c, Logs: logs, Sockets: &host{m.network, id}, Embedded: true, NumberFromOne: !o.RandomNumbers}
 	if o.Disk != nil {
 		if m.stateDir == "" { // for the list of durable subscriptions, which is a real file

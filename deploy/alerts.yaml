@@ -355,6 +355,17 @@ groups:
             Their disk is filling up, fails or is damaged, or they have lost their queue. "sluice stat problems" says which.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSpool'
 
+      - alert: SluiceStoredJobsOld
+        expr: sluice_stored_oldest_seconds > 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'a stored job of "{{ $labels.address }}" at {{ $labels.instance }} has waited for {{ $value | humanizeDuration }}'
+          description: >-
+            The job is safe on the disk, but its workers are absent, unreachable or too slow.
+          runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceStoredJobsOld'
+
       - alert: SluiceDeadLetters
         expr: sluice_problem{kind="dead-letters"} > 0
         labels:
@@ -406,3 +417,77 @@ groups:
           description: >-
             There are very many connections, links or addresses, or too little CPU.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceScrapesSlow'
+
+  # The figures that an interior router serves for its edge routers. An edge router may move to another interior router.
+  - name: sluice sites
+    rules:
+      - alert: SluiceSiteVanished
+        # It is silent where SluiceRouterDown, SluiceRouterLost or SluiceSiteUnreachable has the cause.
+        expr: >-
+          max by (site) (last_over_time(sluice_site_expected[1d]) == 1 and on (instance, job) sluice_info)
+          unless on (site) sluice_site_expected
+          unless on (site) label_replace(sluice_problem{kind=~"lost-router|unreachable-site"}, "site", "$1", "name", "(.*)")
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'site {{ $labels.site }} no longer reports its figures'
+          description: >-
+            It was stopped or is cut off, so its backlog and its disk are unknown. The alert ends when it is back, or after a day.
+          runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSiteVanished'
+
+      - alert: SluiceSiteBacklogOld
+        expr: max by (site) (sluice_site_oldest_seconds) > 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'a message at site {{ $labels.site }} has waited for {{ $value | humanizeDuration }}'
+          description: >-
+            Its receivers are absent or too slow, or the site is still catching up after an outage.
+          runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSiteBacklogOld'
+
+      - alert: SluiceSiteSpoolFilling
+        expr: >-
+          max by (site) (sluice_site_spool_bytes / sluice_site_spool_capacity_bytes) >= 0.6
+          unless on (site) sluice_site_spool_blocked_queues > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the spool of site {{ $labels.site }} is filling up'
+          description: >-
+            Stored jobs take 60 % of their room or more. Senders wait when a queue has used up its share.
+          runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSiteSpoolFilling'
+
+      - alert: SluiceSiteSpoolBlocked
+        expr: max by (site, cause) (sluice_site_spool_blocked_queues) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'senders at site {{ $labels.site }} wait, because its spool is {{ $labels.cause }}'
+          description: >-
+            The site stores no more jobs for the affected queues.
+          runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSiteSpoolBlocked'
+
+      - alert: SluiceSiteMessagesLost
+        expr: max by (site) (sluice_site_recent_loss) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'site {{ $labels.site }} has lost messages'
+          description: >-
+            That may have happened while it was offline. Its problems and its log say which addresses have lost them.
+          runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSiteMessagesLost'
+
+      - alert: SluiceSiteProblem
+        expr: max by (site) (sluice_site_problems{level="critical"}) > 0 unless on (site) sluice_site_spool_blocked_queues > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'site {{ $labels.site }} has {{ $value }} critical problems'
+          description: >-
+            "sluice stat problems" at that site says what is wrong.
+          runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSiteProblem'

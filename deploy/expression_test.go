@@ -23,7 +23,7 @@ func newChecker(t *testing.T) *checker {
 }
 
 // closed are labels whose values are known: others are chosen by peers.
-var closed = []string{"direction", "stage", "part", "cause", "outcome", "by", "kind"}
+var closed = []string{"direction", "stage", "part", "cause", "outcome", "by", "kind", "level"}
 
 // check parses an expression, and checks that its metrics and labels exist. It
 // returns the labels that its result has, where they are known: nil if not.
@@ -49,7 +49,7 @@ func (c *checker) check(where, expr string) (labels []string) {
 				c.t.Errorf("%s: nothing on the left of %s has the labels of anything on its right: %v, %v", where, e.Op, left, right)
 			}
 		case *metricsql.FuncExpr:
-			if !slices.Contains([]string{"rate", "increase", "time", "histogram_quantile"}, e.Name) {
+			if !slices.Contains([]string{"rate", "increase", "time", "histogram_quantile", "last_over_time", "label_replace"}, e.Name) {
 				c.t.Errorf("%s: function %s is not among those that are used", where, e.Name)
 			}
 		}

@@ -130,6 +130,48 @@ var alarms = []alarm{
 	{"SluiceSpool", map[string]string{`sluice_problem{instance="a",kind="spool",name="a",peer=""}`: "1x10 stale"}, []int{1, 10}, []int{11}},
 	{"SluiceDeadLetters", map[string]string{`sluice_problem{instance="a",kind="dead-letters",name="orders",peer=""}`: "1x10 stale"}, []int{1, 10}, []int{11}},
 	{"SluiceJobsGivenUp", map[string]string{`sluice_problem{instance="a",kind="given-up-jobs",name="orders",peer=""}`: "1x10 stale"}, []int{1, 10}, []int{11}},
+	{"SluiceStoredJobsOld", map[string]string{`sluice_stored_oldest_seconds{instance="a",address="q"}`: "0+60x80 0x5"}, []int{66, 80}, []int{65, 81}},
+	{"SluiceSiteVanished", map[string]string{
+		`sluice_site_expected{job="sluice",instance="a",site="w1"}`: "1x5 stale",
+		`sluice_info{job="sluice",instance="a"}`:                    "1x1500",
+	}, []int{11, 1440}, []int{10, 1450}},
+	{"SluiceSiteVanished", map[string]string{ // and is back
+		`sluice_site_expected{job="sluice",instance="a",site="w1"}`: "1x5 stale _x19 1x5",
+		`sluice_info{job="sluice",instance="a"}`:                    "1x30",
+	}, []int{11, 25}, []int{26}},
+	{"", map[string]string{ // one site has moved to another interior router, and the other is transient
+		`sluice_site_expected{job="sluice",instance="a",site="w1"}`:    "1x5 stale",
+		`sluice_site_expected{job="sluice",instance="b",site="w1"}`:    "_x6 1x30",
+		`sluice_site_expected{job="sluice",instance="a",site="pod-7"}`: "0x5 stale",
+		`sluice_info{job="sluice",instance="a"}`:                       "1x30",
+	}, nil, []int{6, 20}},
+	{"SluiceRouterLost", map[string]string{ // a lost site has one alert
+		`sluice_site_expected{job="sluice",instance="a",site="w1"}`:              "1x5 stale",
+		`sluice_problem{job="sluice",instance="a",kind="lost-router",name="w1"}`: "_x6 1x30",
+		`sluice_info{job="sluice",instance="a"}`:                                 "1x30",
+	}, []int{20}, nil},
+	{"SluiceRouterDown", map[string]string{ // and not one alert for each of its sites
+		`sluice_site_expected{job="sluice",instance="a",site="w1"}`: "1x5 stale",
+		`sluice_info{job="sluice",instance="a"}`:                    "1x5 stale",
+		`up{job="sluice",instance="a"}`:                             "1x5 0x30",
+	}, []int{20}, nil},
+	{"SluiceSiteBacklogOld", map[string]string{`sluice_site_oldest_seconds{instance="a",site="w1"}`: "0+60x80 0x5"}, []int{66, 80}, []int{65, 81}},
+	{"SluiceSiteSpoolFilling", map[string]string{
+		`sluice_site_spool_bytes{instance="a",site="w1"}`:          "59x4 60x9 10x5",
+		`sluice_site_spool_capacity_bytes{instance="a",site="w1"}`: "100x20",
+	}, []int{10, 14}, []int{9, 15}},
+	{"SluiceSiteSpoolBlocked", map[string]string{ // which explains the other two
+		`sluice_site_spool_blocked_queues{instance="a",site="w1",cause="full"}`:    "1x10 0x5",
+		`sluice_site_spool_blocked_queues{instance="a",site="w1",cause="failing"}`: "0x15",
+		`sluice_site_spool_bytes{instance="a",site="w1"}`:                          "70x10 0x5",
+		`sluice_site_spool_capacity_bytes{instance="a",site="w1"}`:                 "100x15",
+		`sluice_site_problems{instance="a",site="w1",level="critical"}`:            "1x10 0x5",
+	}, []int{1, 10}, []int{0, 11}},
+	{"SluiceSiteMessagesLost", map[string]string{`sluice_site_recent_loss{instance="a",site="w1"}`: "0x3 stale _x60 1x9 0x5"}, []int{65, 74}, []int{3, 64, 75}},
+	{"SluiceSiteProblem", map[string]string{
+		`sluice_site_problems{instance="a",site="w1",level="critical"}`: "2x10 0x10",
+		`sluice_site_problems{instance="a",site="w1",level="warning"}`:  "1x20",
+	}, []int{5, 10}, []int{4, 11, 20}},
 	{"SluiceLinksRefused", map[string]string{`sluice_attaches_refused_total{instance="a"}`: "0+600x20 12000x20"}, []int{12, 20}, []int{5, 30}},
 	{"SluiceLogLinesLost", map[string]string{`sluice_log_lines_dropped_total{instance="a"}`: "0x3 7x20"}, []int{4}, []int{3, 20}},
 	{"SluiceScrapesSlow", map[string]string{`sluice_measurement_seconds{instance="a"}`: "3x15 0x5"}, []int{10, 15}, []int{9, 16}},

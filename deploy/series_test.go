@@ -8,7 +8,9 @@ import (
 
 	"sluice/router/control/measure"
 	"sluice/router/control/web"
+	"sluice/router/peer/edges"
 	"sluice/router/spool"
+	"sluice/router/wire"
 )
 
 // series are the metrics that there are, by name, with the values that each label
@@ -49,6 +51,7 @@ func exposition(t *testing.T) string {
 			Certificates: []measure.Certificate{{Profile: "p"}}, Problems: problems, Flows: []measure.Flow{{RTT: 1}},
 		},
 		{Mesh: &measure.Mesh{Routers: make([]measure.MeshRouter, 1), Neighbors: make([]measure.Neighbor, 1)}, Edge: &measure.Edge{}},
+		{Edge: &measure.Edge{Reports: []edges.Report{{ID: "e", Report: wire.Report{HasSpool: 1}}}}},
 		{Edge: &measure.Edge{Uplink: true}, Spool: spool.Status{InUse: true, Queues: []spool.QueueStatus{{Name: "a"}}}},
 	} {
 		h := web.Handler(web.Options{Metrics: web.NewMetrics(10, func() measure.Snapshot { return s })})

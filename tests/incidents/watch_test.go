@@ -42,8 +42,17 @@ type watch struct {
 
 var waits = regexp.MustCompile(`(?m)^(\s+for: )\d+[ms]$`)
 
-// newWatch starts Prometheus with the rules of deploy/alerts.yaml. Alerts wait for a second instead of minutes.
+// newWatch starts Prometheus, and opens the console.
 func newWatch(t *testing.T, m *harness.Mesh) *watch {
+	t.Helper()
+	w := startPrometheus(t, m)
+	w.console = browser.Open(t, "http://"+m.Web("oslo"))
+	return w
+}
+
+// startPrometheus returns a watch without a console. Prometheus has the rules of deploy/alerts.yaml, whose alerts wait for a second instead
+// of minutes.
+func startPrometheus(t *testing.T, m *harness.Mesh) *watch {
 	t.Helper()
 	program := harness.Tool(t, "prometheus")
 	rules, err := os.ReadFile(filepath.Join(harness.Root(), "deploy", "alerts.yaml"))
@@ -73,7 +82,6 @@ scrape_configs:
 			t.Logf("log of Prometheus:\n%s", log.String())
 		}
 	})
-	w.console = browser.Open(t, "http://"+m.Web("oslo"))
 	return w
 }
 

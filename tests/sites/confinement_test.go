@@ -64,3 +64,16 @@ func TestClientsContinueSoonAfterPolicyIsCorrected(t *testing.T) {
 		})
 	}
 }
+
+func TestConfinedSiteReportsItsFigures(t *testing.T) {
+	withMesh(t, func(m *mesh) {
+		m.add("shop", enroll.Edge, "paris")
+		m.inForce(m.publishYAML(confiningShop("prices")), "paris", "shop")
+		m.stop("shop")
+		m.start("shop")
+		time.Sleep(20 * time.Second)
+		if got := m.routers["paris"].Inside().Snapshot().Edge.Reports; len(got) != 1 || got[0].ID != "shop" {
+			t.Errorf("paris has the reports %+v", got)
+		}
+	})
+}

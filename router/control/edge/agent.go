@@ -18,6 +18,7 @@ import (
 	"sluice/router/forward/quota"
 	"sluice/router/forward/reattach"
 	"sluice/router/peer/uplink"
+	"sluice/router/wire"
 )
 
 // An Agent runs the Engine of an edge router. It is the uplink.Control of the
@@ -31,8 +32,9 @@ type Agent struct {
 	// uplink; nil for never.
 	Ending func() bool
 
-	wake   chan struct{} // one slot
-	status atomic.Pointer[Status]
+	wake    chan struct{} // one slot
+	status  atomic.Pointer[Status]
+	figures atomic.Pointer[wire.Report] // see SetReport
 
 	mu    lock.Mutex[Agent] // guards the fields below
 	inbox []news
@@ -91,6 +93,9 @@ func NewAgent(shared *uplink.Shared, log zerolog.Logger) *Agent {
 	shared.Table.Topics.SetUplink(shared.Hop, func() *forward.Address { return shared.Table.Find(address.Uplink) })
 	return a
 }
+
+// SetReport has the next heartbeat carry r to the interior router.
+func (a *Agent) SetReport(r wire.Report) { a.figures.Store(&r) }
 
 // use is what has changed at an address.
 type use struct {
@@ -349,7 +354,7 @@ func (a *Agent) actOn(now time.Time, u *uplink.Uplink, o Action) {
 	case Leave:
 		u.Leave(o.Key)
 	case Beat:
-		u.Heartbeat(o.N)
+		u.Heartbeat(o.N, a.figures.Load())
 	}
 }
 

@@ -112,6 +112,9 @@ func (st *State) Watch(now time.Time) {
 	if looked || sampled {
 		list := st.problems(2 * watchInterval) // which notes when each has begun, whether somebody asks or not
 		st.logExpiries(list, now)
+		if st.Agent != nil {
+			st.reportUpstream(list, now)
+		}
 	}
 }
 

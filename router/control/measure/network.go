@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sluice/router/peer/admission"
+	"sluice/router/peer/edges"
 )
 
 // A StoppedRouter has shut down cleanly, and has not returned.
@@ -53,7 +54,8 @@ type Edge struct {
 	For              time.Duration // since the uplink was activated
 	In, Out, Tracked int           // proxies: receivers, senders, and senders with a destination
 	// Of an interior router.
-	Edges int // edge routers that use their connection
+	Edges   int            // edge routers that use their connection
+	Reports []edges.Report // of these; only in a snapshot with details
 	// Idle are connections that are there to take over.
 	Idle int
 }

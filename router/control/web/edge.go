@@ -30,6 +30,7 @@ func (c *collection) edge(e *measure.Edge) {
 	c.gauge(descIdle, float64(e.Idle))
 	if !e.Uplink {
 		c.gauge(descEdges, float64(e.Edges))
+		c.sites(e.Reports)
 		return
 	}
 	active := 0.0

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,18 +11,23 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// publicLabels are the labels whose values name no address, subscription, user or client. Any other label is private.
+// publicLabels are the labels whose values name no address, subscription, user, client or edge router. Any other label is private.
 var publicLabels = []string{
-	"by", "cause", "class", "direction", "id", "interior", "kind", "mode", "next_hop", "outcome", "part", "profile", "quantile",
+	"by", "cause", "class", "direction", "id", "interior", "kind", "level", "mode", "next_hop", "outcome", "part", "profile", "quantile",
 	"result", "router", "stage", "status", "version",
 }
 
 // worst has the gauges with private labels on which alerts depend. Without those labels, several series become one, which gets
 // the most alarming of their values.
 var worst = map[string]func(a, b float64) float64{
-	"sluice_problem":                      func(a, b float64) float64 { return max(a, b) },
-	"sluice_subscription_absent_seconds":  func(a, b float64) float64 { return max(a, b) },
-	"sluice_subscription_ends_in_seconds": func(a, b float64) float64 { return min(a, b) },
+	"sluice_problem":                      math.Max,
+	"sluice_subscription_absent_seconds":  math.Max,
+	"sluice_subscription_ends_in_seconds": math.Min,
+	"sluice_stored_oldest_seconds":        math.Max,
+	"sluice_site_oldest_seconds":          math.Max,
+	"sluice_site_problems":                math.Max,
+	"sluice_site_recent_loss":             math.Max,
+	"sluice_site_spool_blocked_queues":    math.Max,
 }
 
 // namelessHandler serves the metrics without the names of addresses and clients.

@@ -10,7 +10,8 @@
 //	           router; it is announced to the network
 //	tracking   tells of each address that the edge router sends to whether there is
 //	           a destination that is not the edge router itself
-//	heartbeat  an edge router that has been silent for too long is given up
+//	heartbeat  an edge router that has been silent for too long is given up; some
+//	           heartbeats carry its figures for the metrics (reports.go)
 //	confirm    answers when the edge router's subscriptions are in force elsewhere
 //	lookups    answers whether an address that the edge router may use is a link route
 //	anonymous  credit comes back when a message has been pulled: it was paid for

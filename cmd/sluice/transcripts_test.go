@@ -34,6 +34,7 @@ func TestTranscriptOfRequest(t *testing.T)       { replayTranscript(t, "request"
 func TestTranscriptOfBench(t *testing.T)         { replayTranscript(t, "bench") }
 func TestTranscriptOfTap(t *testing.T)           { replayTranscript(t, "tap") }
 func TestTranscriptOfTrace(t *testing.T)         { replayTranscript(t, "trace") }
+func TestTranscriptOfFind(t *testing.T)          { replayTranscript(t, "find") }
 func TestTranscriptOfManage(t *testing.T)        { replayTranscript(t, "manage") }
 func TestTranscriptOfQueues(t *testing.T)        { replayTranscript(t, "queues") }
 func TestTranscriptOfSubscriptions(t *testing.T) { replayTranscript(t, "subscriptions") }

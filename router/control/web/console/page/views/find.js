@@ -132,7 +132,7 @@ async function start(page, id) {
     if (!isDue) setTimeout(() => { isDue = false; page.draw(); }, 100);
     isDue = true;
   };
-  const end = (/** @type {"done" | "stopped"} */ phase, /** @type {string=} */ error) => {
+  const end = (/** @type {"done" | "stopped"} */ phase, error = "") => {
     if (s.phase !== "running") return;
     s.phase = phase;
     s.error = error;

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"hash/crc32"
+	"sync"
 )
 
 // This file appends jobs to a journal. Whatever has arrived goes into one batch, which takes one flush.
@@ -25,6 +26,9 @@ var (
 	errNoRoom = errors.New("the queue has used up its share of the spool")
 	zeros     [pageBytes]byte
 )
+
+// batchBuffers has the memory for writing batches. A queue that kept its own would hold up to commitBytes that no quota counts.
+var batchBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // A recordWriter appends records to a file through a buffer.
 type recordWriter struct {
@@ -81,7 +85,8 @@ func (w *recordWriter) put(b []byte) {
 type batch struct {
 	recordWriter
 	journal *journal
-	taken   int64 // room beyond the size of the file
+	taken   int64   // room beyond the size of the file
+	memory  *[]byte // from batchBuffers
 }
 
 // beginBatch returns a batch with room for at least so many records and bytes, or errNoRoom.
@@ -108,7 +113,8 @@ func (j *journal) beginBatch(records int, bytes, now int64) (batch, error) {
 		}
 		taken -= firstAt
 	}
-	return batch{recordWriter{to: s, buffer: j.buffer[:0], at: s.end, count: s.count}, j, taken}, nil
+	memory, _ := batchBuffers.Get().(*[]byte)
+	return batch{recordWriter{to: s, buffer: *memory, at: s.end, count: s.count}, j, taken, memory}, nil
 }
 
 // addSegment appends an empty file. Its pages are durable before any record is written, so a file without them has lost no job.
@@ -138,7 +144,8 @@ func (b *batch) fits(records int, bytes int64) bool {
 func (b *batch) commit() error {
 	j, s := b.journal, b.to
 	b.drain()
-	j.buffer = b.buffer
+	*b.memory, b.buffer = b.buffer, nil
+	batchBuffers.Put(b.memory)
 	size := max(s.size, b.at)
 	if b.err == nil && b.at >= s.size && b.at-s.end <= smallBatchBytes {
 		size = b.writeZeros()

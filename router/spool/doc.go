@@ -12,7 +12,7 @@
 //	spool.go     the directory and its queues
 //	queue.go     the goroutine of one address
 //	intake.go    the jobs that wait for the disk; upload.go has those that are written as they arrive
-//	feeder.go    the window of jobs that have been sent to the address; link.go has the connection on which they go
+//	feeder.go    the window of jobs that have been sent to the address; feeder_memory.go sizes it, and link.go has its connection
 //	journal.go   the files of one address; append.go writes them, and reader.go reads them
 //	segment.go   one file; format.go has its encoding, and bad_sectors.go reads past what a disk has lost
 //	room.go      the shares of the disk

@@ -112,7 +112,6 @@ type journal struct {
 	segments []*segment // oldest first
 	live     int        // jobs in them
 	reader   position
-	buffer   []byte // for the next write
 
 	changed   []*segment // their pages are not durable, or they are finished
 	newMarks  int        // that are not written

@@ -104,6 +104,55 @@ func TestStored_NumberOfQueuesIsLimited(t *testing.T) {
 	})(t)
 }
 
+// The backlogs of many queues without workers stay on the disk, and leave the memory to the senders and to the workers that come.
+func TestStored_ManyQueuesInLittleMemory(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		const queues, each = 204, 15
+		o := storedOptions(storedQueue)
+		o.MemoryLimit = 32 << 20
+		d := newDepot(t, o)
+		d.store(jobs{count: queues * each, size: 12_000, anonymous: true, edit: func(n int, m *messaging.Message) { m.Properties.To = fmt.Sprint("q/", n/each) }})
+		if got := d.send(jobs{to: "q/one-more", count: 1}).Result(); got.Rejected != 1 {
+			t.Errorf("the sender to one more queue has heard %+v", got)
+		}
+		d.Stop()
+		d.Router = d.Restart()
+		wait(5)
+		if memory := d.Memory(); memory.Available() < memory.Limit()/8 {
+			t.Errorf("the jobs without a worker take %d of %d bytes", memory.InUse(), memory.Limit())
+		}
+		hung := d.client()
+		for q := range queues - 1 {
+			hung.MustReceiver(fmt.Sprint("q/", q), holdingWorker)
+		}
+		wait(5)
+		if memory := d.Memory(); memory.Free() < memory.Limit()/8 {
+			t.Errorf("with workers that hang, the jobs take %d of %d bytes", memory.InUse(), memory.Limit())
+		}
+		last := logNumbers(d.client(), fmt.Sprint("q/", queues-1), busyWorker)
+		wait(7) // the window that the queue has given back is sent again after a pause
+		last.want(t, "the healthy worker", numbers((queues-1)*each, each)...)
+	})(t)
+}
+
+func TestStored_QueueWithoutAWorkerGivesItsMemoryBack(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		o := storedOptions(storedQueue)
+		o.MemoryLimit = 256 << 20
+		d := newDepot(t, o)
+		d.store(jobs{to: "q", count: 300, size: 10_000})
+		before := d.Memory().InUse()
+		d.Memory().SetLimit(before * 3 / 2)
+		wait(2)
+		if after := d.Memory().InUse(); before < 2<<20 || after > 1<<20 {
+			t.Errorf("the jobs take %d bytes, and %d when memory is short", before, after)
+		}
+		worker := logNumbers(d.client(), "q", busyWorker)
+		wait(8)
+		worker.want(t, "the worker", numbers(0, 300)...)
+	})(t)
+}
+
 func TestStored_JobsOfAnotherRouterAreReported(t *testing.T) {
 	bubbles(func(t *testing.T) {
 		o := storedOptions(storedQueue)

@@ -6,14 +6,18 @@ import (
 
 	"sluice/amqp/clock"
 	"sluice/buffers"
+	"sluice/router/forward"
 )
 
 // A job on the disk needs no memory, so a window takes only memory that the router can do without. Otherwise a thousand windows would
-// leave none for the workers that could empty them. The less memory is available, the fewer queues read:
+// leave none for the workers that could empty them. The windows depend on how much of the router's memory is available:
 //
 //	more than a quarter   every queue fills its window
-//	more than an eighth   only the queues that have a worker
-//	less                  these too get only a few jobs at a time, and the others give their windows back
+//	more than an eighth   only the queues that have a worker do, and the others are rationed
+//	less                  all are rationed, and those without a worker give their windows back
+//
+// A rationed window has rationedBytes, or one job. That job shows the mesh and a polling worker that the queue is not empty. The window
+// grows by one job whenever none is left for the workers, so that a failing job or a worker that hangs does not stop the queue.
 
 const (
 	minRead       = 16 << 10
@@ -22,29 +26,44 @@ const (
 	overdraftInterval = int64(time.Second)
 )
 
+// isAvailable reports whether more than one part in divisor of the router's memory is available.
+func (f *feeder) isAvailable(divisor int64) bool {
+	pool := f.link.holder.Pool()
+	return pool.Limit() == 0 || pool.Available() > pool.Limit()/divisor
+}
+
 // allowance returns how many further jobs may be read now.
 func (f *feeder) allowance() int {
-	pool := f.link.holder.Pool()
-	f.isRationed = f.isMemoryScarce()
-	switch {
-	case pool.Limit() == 0, pool.Available() > pool.Limit()/4:
-	case !f.q.address.Control().HasWorker():
-		return 0
-	case f.isRationed:
-		window := max(rationedBytes/cmp.Or(f.typical, rationedBytes), 1)
-		return min(max(int(window)-f.out, 0), f.link.awaitCredit())
+	credit := f.link.awaitCredit()
+	f.isRationed = false
+	if credit == 0 || f.isAvailable(4) {
+		return credit
 	}
-	return f.link.awaitCredit()
+	workers := f.q.address.Control().Workers()
+	if workers != forward.NoWorker && f.isAvailable(8) {
+		return credit
+	}
+	f.isRationed = true
+	window := int(max(rationedBytes/cmp.Or(f.typical, rationedBytes), 1))
+	switch {
+	case f.out < window:
+		return min(window-f.out, credit)
+	case workers == forward.WorkersNeedJobs && (f.isAvailable(16) || f.overdraws()):
+		return 1
+	}
+	return 0
 }
 
 // hoards reports whether the window takes scarce memory although no worker could empty it.
 func (f *feeder) hoards() bool {
-	return f.out > 0 && f.isMemoryScarce() && !f.q.address.Control().HasWorker()
+	return int64(f.out)*f.typical > minRead && !f.isAvailable(8) && f.q.address.Control().Workers() == forward.NoWorker
 }
 
-func (f *feeder) isMemoryScarce() bool {
-	pool := f.link.holder.Pool()
-	return pool.Limit() != 0 && pool.Available() <= pool.Limit()/8
+// overdraws reports whether this queue gets the next overdraft of the spool.
+func (f *feeder) overdraws() bool {
+	latest := &f.q.spool.overdrawnAt
+	then, now := latest.Load(), clock.Now()
+	return now-then >= overdraftInterval && latest.CompareAndSwap(then, now)
 }
 
 // readBytes returns about how many bytes the credit and the queue's share of the memory are enough for.
@@ -62,22 +81,16 @@ func (f *feeder) readBytes() int64 {
 // memory implements reader.
 func (f *feeder) memory() *buffers.Holder { return f.link.holder }
 
-// fits implements reader. A job is read whole, so a large one waits while memory is short, unless a worker is waiting for it. One that
-// fits into a chunk may take half of the router's spare memory, and a small one is always read. So that every job can leave the disk, the
-// spool may exceed these limits for one job in each overdraftInterval.
+// fits implements reader. A job is read whole, so all but a small one wait while memory is scarce, unless a worker is waiting. A job
+// that fits into a chunk may then take half of the router's spare memory, and any job may take an overdraft.
 func (f *feeder) fits(size int64) bool {
 	pool := f.link.holder.Pool()
 	available, limit := pool.Available(), pool.Limit()
 	switch {
-	case limit == 0, size <= minRead, available >= 2*size:
+	case limit == 0, size <= minRead, available >= 2*size && !f.isRationed:
 		return true
-	case size <= buffers.MaxChunk && available > -limit/8:
-		return true
-	}
-	if v := f.q.address.View(); v.Destinations == 0 || v.Waiting > 0 || len(f.batch) > 0 {
+	case len(f.batch) > 0, f.q.address.Control().Workers() != forward.WorkersNeedJobs:
 		return false
 	}
-	latest := &f.q.spool.overdrawnAt
-	then, now := latest.Load(), clock.Now()
-	return available >= size || (now-then >= overdraftInterval && latest.CompareAndSwap(then, now))
+	return available >= size || (size <= buffers.MaxChunk && available > -limit/8) || f.overdraws()
 }

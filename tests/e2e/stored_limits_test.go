@@ -3,9 +3,12 @@ package e2e
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"sluice/amqp"
+	"sluice/amqp/amqptest"
 	"sluice/amqp/messaging"
+	"sluice/buffers"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/router/spool"
@@ -118,7 +121,7 @@ func TestStored_ManyQueuesInLittleMemory(t *testing.T) {
 		d.Stop()
 		d.Router = d.Restart()
 		wait(5)
-		if memory := d.Memory(); memory.Available() < memory.Limit()/8 {
+		if memory := d.Memory(); memory.Available() < memory.Limit()/16 {
 			t.Errorf("the jobs without a worker take %d of %d bytes", memory.InUse(), memory.Limit())
 		}
 		hung := d.client()
@@ -150,6 +153,55 @@ func TestStored_QueueWithoutAWorkerGivesItsMemoryBack(t *testing.T) {
 		worker := logNumbers(d.client(), "q", busyWorker)
 		wait(8)
 		worker.want(t, "the worker", numbers(0, 300)...)
+	})(t)
+}
+
+// scarceDepot returns a depot with twenty stored jobs, of whose 64 MiB others use so many bytes. Up to 48 MiB would be available.
+func scarceDepot(t *testing.T, used int64) *depot {
+	d := newDepot(t, storedOptions(storedQueue))
+	d.Memory().SetLimit(64 << 20)
+	others := d.Memory().NewHolder(buffers.Client, nil)
+	others.Charge(used)
+	t.Cleanup(func() {
+		others.Charge(-used)
+		others.Close()
+	})
+	d.store(jobs{to: "q", count: 20, size: 10_000})
+	return d
+}
+
+func TestStored_HungWorkerDoesNotStopARationedQueue(t *testing.T) {
+	for name, c := range map[string]struct {
+		used    int64
+		seconds int
+	}{"scarce": {43 << 20, 2}, "short": {48 << 20, 60}} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			d := scarceDepot(t, c.used)
+			hung := logNumbers(d.client(), "q", rawclient.ReceiverOptions{Manual: true})
+			hung.AddCredit(1)
+			shortly()
+			hung.want(t, "the first worker, which does not wait,", 0)
+			worker := logNumbers(d.client(), "q", busyWorker)
+			time.Sleep(time.Duration(c.seconds) * time.Second)
+			worker.want(t, "the healthy worker", numbers(1, 19)...)
+		}))
+	}
+}
+
+func TestStored_ScarceMemoryKeepsTheCountOfCrashes(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		d := scarceDepot(t, 43<<20)
+		for range 12 {
+			worker := d.Connect("worker")
+			worker.Write(amqptest.Receiving("in", 0, "q"), amqptest.Flow(0, 0, 2))
+			wait(3)
+			worker.WantAnything()
+			d.check(worker.End.Close())
+			wait(30)
+		}
+		if got := d.status().Counts; got.GivenUp == 0 {
+			t.Errorf("the spool has counted %+v", got)
+		}
 	})(t)
 }
 

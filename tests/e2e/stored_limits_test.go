@@ -7,6 +7,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
+	"sluice/amqp/clock"
 	"sluice/amqp/messaging"
 	"sluice/buffers"
 	"sluice/router/control/config"
@@ -153,6 +154,22 @@ func TestStored_QueueWithoutAWorkerGivesItsMemoryBack(t *testing.T) {
 		worker := logNumbers(d.client(), "q", busyWorker)
 		wait(8)
 		worker.want(t, "the worker", numbers(0, 300)...)
+	})(t)
+}
+
+// The file is old, but its jobs are finished at once.
+func TestStored_BusyQueueHasNoOldJob(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		d := newDepot(t, storedOptions(storedQueue))
+		logNumbers(d.client(), "q", busyWorker)
+		out := d.client().MustSender("q", rawclient.SenderOptions{})
+		for n := range 100 {
+			d.check(out.Send(jobs{to: "q"}.encode(n), false))
+			time.Sleep(20 * time.Millisecond)
+			if oldest := d.status().Queues[0].Oldest; oldest != 0 && clock.Now()-oldest > int64(100*time.Millisecond) {
+				t.Fatalf("after job %d, the oldest is %v old", n, time.Duration(clock.Now()-oldest))
+			}
+		}
 	})(t)
 }
 

@@ -22,7 +22,7 @@ type Stage string
 
 // The stages, in the order in which a message passes them.
 const (
-	StageArriving     Stage = "arriving"         // the router has not routed it yet
+	StageArriving     Stage = "arriving"         // the router has not read or routed all of it
 	StageAwaitsDisk   Stage = "waiting-for-disk" // it is to be stored
 	StageOnDisk       Stage = "on-disk"
 	StageAwaitsJob    Stage = "waiting-for-job" // an earlier job has to be finished first
@@ -98,6 +98,9 @@ func (s *Search) report(d *Delivery, at int, found Sighting) {
 	s.Found(found)
 }
 
+// Unreadable reports the messages of d that have not been bound, and whose bytes another goroutine is using.
+func (s *Search) Unreadable(d *Delivery, place Sighting) { s.unidentified(d, d.Remaining(), place) }
+
 // unidentified reports messages that cannot be examined, unless they are on their way to a router, which answers for them.
 func (s *Search) unidentified(d *Delivery, n int, place Sighting) {
 	if place.Stage != StageForwarded {
@@ -106,27 +109,38 @@ func (s *Search) unidentified(d *Delivery, n int, place Sighting) {
 	}
 }
 
-// Unread examines the messages whose frames wait in the incoming links of a client. The caller holds the lock of the connection.
-// The argument tenant is the prefix of the client's addresses.
+// Unread examines the messages that the incoming links of a connection have not passed on: those whose frames wait, and those that
+// are gathered. The caller holds the lock of the connection. The argument tenant is the prefix of the peer's addresses.
 func (s *Search) Unread(conn *transport.Conn, tenant string) {
-	conn.Backlogged(func(l transport.Link) {
-		r, ok := l.(*Receiver)
-		if !ok || r.peer.Router {
-			return
-		}
-		for _, f := range r.backlog.Frames() {
-			if !f.first || f.format != 0 || f.payload.Len() == 0 || !s.Matches(f.payload.Bytes()) {
-				continue
+	conn.Sessions(func(session *transport.Session) {
+		session.Links(func(l transport.Link) {
+			r, ok := l.(*Receiver)
+			if !ok {
+				return
 			}
-			found := Sighting{Stage: StageArriving, Head: f.payload.Bytes(), Count: 1, Key: r.info.Key}
-			if r.anonymous {
-				properties, _ := propertiesIn(found.Head) // Matches has read them
-				to, _ := routeIn(properties)
-				found.Key, found.To = "", tenant+string(to)
+			if d := r.current.d; d != nil && r.current.state == messageOpen && d.format == 0 {
+				s.unread(r, s.headOf(d, 0), tenant)
 			}
-			s.Found(found)
-		}
+			for _, f := range r.backlog.Frames() {
+				if f.first && f.format == 0 && f.payload.Len() > 0 {
+					s.unread(r, f.payload.Bytes(), tenant)
+				}
+			}
+		})
 	})
+}
+
+func (s *Search) unread(r *Receiver, head []byte, tenant string) {
+	if !s.Matches(head) {
+		return
+	}
+	found := Sighting{Stage: StageArriving, Head: head, Count: 1, Key: r.info.Key}
+	if r.anonymous {
+		properties, _ := propertiesIn(head) // Matches has read them
+		to, _ := routeIn(properties)
+		found.Key, found.To = "", tenant+string(to)
+	}
+	s.Found(found)
 }
 
 // Outgoing examines the messages that are bound to the links of a connection, and have no outcome. The caller holds its lock.
@@ -152,6 +166,11 @@ func (s *Search) unsent(to *Sender) {
 	examine := func(c *Copy) { s.Part(c.d, int(c.first), int(c.n), c.place(StageSending)) }
 	if c := to.current; c != nil && c.state != copyCut {
 		examine(c)
+	}
+	if j := to.journal; j != nil {
+		for _, suspect := range j.deferred {
+			examine(suspect.c)
+		}
 	}
 	to.take()
 	for _, queued := range to.taken[to.next:] {

@@ -9,6 +9,11 @@ import (
 func (c Control) Search(s *links.Search) {
 	a := c.a.lock()
 	defer a.release()
+	if b := a.backlog(); b != nil {
+		for d := range b.claimed.deliveries { // filters are being evaluated for them
+			s.Unreadable(d, links.Sighting{At: c.a})
+		}
+	}
 	for q := range a.allQueues {
 		place := links.Sighting{Stage: q.stage(), At: c.a}
 		for e := range q.all {

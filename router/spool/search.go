@@ -24,8 +24,10 @@ func (s *Spool) Search(ctx context.Context, search *links.Search, pace func()) (
 	s.mu.Unlock()
 	for _, key := range slices.Sorted(maps.Keys(queues)) {
 		q := queues[key]
-		q.visit(ctx, func() { q.searchIntake(search) })
-		for f := q.fileAfter(ctx, ""); f != nil; f = q.fileAfter(ctx, f.path) {
+		newest := ""
+		q.visit(ctx, func() { newest = q.searchIntake(search) })
+		// Later files have only jobs that have come after the question, and senders may fill them faster than the search reads.
+		for f := q.fileAfter(ctx, ""); f != nil && f.path <= newest; f = q.fileAfter(ctx, f.path) {
 			// A file is gone if its last job has been finished meanwhile.
 			if failure := f.search(ctx, search, pace); failure != nil && !errors.Is(failure, fs.ErrNotExist) {
 				err = fmt.Errorf("some stored jobs cannot be read: %w", failure)
@@ -53,7 +55,8 @@ func (q *queue) visit(ctx context.Context, f func()) {
 	}
 }
 
-func (q *queue) searchIntake(search *links.Search) {
+// searchIntake returns the path of the newest file, or "" if there is none.
+func (q *queue) searchIntake(search *links.Search) (newest string) {
 	q.takeArrivals()
 	place := links.Sighting{Stage: links.StageAwaitsDisk, Key: q.key}
 	for _, a := range q.intake.waiting {
@@ -63,6 +66,10 @@ func (q *queue) searchIntake(search *links.Search) {
 	for _, u := range q.intake.uploads {
 		search.Remaining(u.d, place)
 	}
+	if n := len(q.segments); n > 0 {
+		newest = q.segments[n-1].path
+	}
+	return newest
 }
 
 // A searchedFile is a copy of a segment's state. A search gives it up at the first read that fails, so segment.readAt never writes to it.

@@ -251,6 +251,20 @@ func TestFind_SlowReceiver(t *testing.T) {
 	})(t)
 }
 
+func TestFind_MessageThatIsStillArriving(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		d := newDepot(t, storedOptions())
+		logNumbers(d.client(), "plain", busyWorker)
+		message := jobs{to: "plain", size: 100_000, edit: numberedID}.encode(7)
+		out := d.client().MustSender("plain", rawclient.SenderOptions{})
+		d.check(out.WaitCredit(1))
+		d.check(out.Begin(message[:10_000]))
+		shortly()
+		d.find("id-7").want(d.ID + " plain: arriving from its sender")
+		d.check(out.SendAbort())
+	})(t)
+}
+
 // The router does not keep a streamed message, so it cannot say whether that is the wanted one.
 func TestFind_UnidentifiedMessages(t *testing.T) {
 	bubbles(func(t *testing.T) {
@@ -259,7 +273,7 @@ func TestFind_UnidentifiedMessages(t *testing.T) {
 		shortly()
 		d.send(jobs{to: "plain", count: 2, size: 40 << 20, edit: numberedID})
 		wait(1)
-		d.find("other").want(d.ID + " plain: 2 messages could not be examined, because the router has passed the bytes on")
+		d.find("other").want(d.ID + " plain: 2 messages in transit could not be examined")
 	})(t)
 }
 

@@ -4,9 +4,11 @@
 // There is no index, so the message path does no work for a search. A search visits the places where messages wait, in the order in
 // which a message passes them, and so also finds a message that moves on meanwhile:
 //
-//	incoming links ─► pending queues ─► spool ─► queues of addresses ─► outgoing links, and their unsettled deliveries
+//	incoming links ─► pending queues ─► queues of addresses ─► outgoing links ─► spool
 //
-// It holds the lock of one connection or address at a time, and pauses between them to leave the processors to the traffic.
+// A stored job stays in the spool until it is finished, wherever else it is.
+//
+// A search holds the lock of one connection or address at a time, and pauses between them to leave the processors to the traffic.
 //
 // A search does not see link-routed messages, those of an uncommitted transaction, or those that wait before routing for a sender that
 // has disconnected.

@@ -63,7 +63,7 @@ func (f *Finding) Describe() string {
 func (f *Finding) place() string {
 	switch f.State {
 	case links.StageArriving:
-		return "arriving; the router has not read it yet"
+		return "arriving from its sender"
 	case links.StageAwaitsDisk:
 		return "waiting for the disk" + f.position("job")
 	case links.StageOnDisk:
@@ -85,7 +85,7 @@ func (f *Finding) place() string {
 	case links.StageFinished:
 		return "finished: it was done, became a dead letter or was given up"
 	case links.StageUnidentified:
-		return plural(f.Count, "message") + " could not be examined, because the router has passed the bytes on"
+		return plural(f.Count, "message") + " in transit could not be examined"
 	}
 	return string(f.State) // of a newer release
 }

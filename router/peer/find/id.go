@@ -13,17 +13,17 @@ import (
 
 // An id is the message-ids that a user's text may stand for. AMQP has four types of them (§3.2.11 to §3.2.14).
 type id struct {
-	texts    [2]string // a string or a binary with these bytes: the text as given, and without a prefix of JMS
+	texts    [2]string // a string or a binary with these bytes: the text as given, and without its typePrefix
 	binary   []byte    // a binary or a UUID; nil unless the text is hexadecimal
 	number   uint64
 	isNumber bool
 }
 
-// jmsPrefix is what the AMQP JMS mapping puts before a message-id that does not begin with "ID:".
-var jmsPrefix = regexp.MustCompile(`^ID:AMQP_(NO_PREFIX|STRING|UUID|ULONG|BINARY):`)
+// typePrefix is what programs put before a message-id to show its type. The AMQP JMS mapping does so unless the ID begins with "ID:".
+var typePrefix = regexp.MustCompile(`^(ID:AMQP_(NO_PREFIX|STRING|UUID|ULONG|BINARY):|urn:uuid:|0x)`)
 
 func parseID(text string) *id {
-	bare := jmsPrefix.ReplaceAllString(text, "")
+	bare := typePrefix.ReplaceAllString(text, "")
 	wanted := &id{texts: [2]string{text, bare}}
 	if b, err := hex.DecodeString(strings.ReplaceAll(bare, "-", "")); err == nil && len(b) > 0 {
 		wanted.binary = b

@@ -2,7 +2,7 @@ package find
 
 import (
 	"cmp"
-	"fmt"
+	"errors"
 	"slices"
 
 	"sluice/amqp/clock"
@@ -25,6 +25,7 @@ type results struct {
 	router string
 
 	present, finished, unidentified []Finding
+	withoutRecord                   []int // indexes in present of the stored jobs whose records have not been read yet
 
 	matches           int // all sightings of the message-id
 	skipsUnidentified bool
@@ -46,27 +47,25 @@ func (r *results) add(s links.Sighting) {
 	}
 }
 
-// addPresent adds a message that still waits for an outcome. A stored job that is also in memory takes the place of its record.
+// addPresent adds a message that still waits for an outcome. The record of a stored job that has been found in memory only adds its age.
 func (r *results) addPresent(f Finding) {
-	isItsRecord := func(other Finding) bool { return other.State == links.StageOnDisk && other.Address == f.Address }
-	if f.Stored && f.State != links.StageOnDisk {
-		if i := slices.IndexFunc(r.present, isItsRecord); i >= 0 {
-			f.AgeMS = r.present[i].AgeMS
-			r.present[i] = f
-			return
-		}
-	}
-	if len(r.present) == maxFindings {
+	isItsJob := func(i int) bool { return r.present[i].Address == f.Address }
+	switch k := slices.IndexFunc(r.withoutRecord, isItsJob); {
+	case f.State == links.StageOnDisk && k >= 0:
+		r.present[r.withoutRecord[k]].AgeMS = f.AgeMS
+		r.withoutRecord = slices.Delete(r.withoutRecord, k, k+1)
+	case len(r.present) == maxFindings:
 		r.err = errTooMany
-		return
+	default:
+		if f.Stored && f.State != links.StageOnDisk {
+			r.withoutRecord = append(r.withoutRecord, len(r.present))
+		}
+		r.present = append(r.present, f)
 	}
-	r.present = append(r.present, f)
 }
 
-var (
-	errTooMany          = fmt.Errorf("it has more than %d messages with this ID", maxFindings)
-	errManyUnidentified = fmt.Errorf("it has unidentified messages at more than %d addresses", maxFindings)
-)
+// errTooMany does not say what the findings are, because the user may not be allowed to see them.
+var errTooMany = errors.New("it has reached its limit of findings")
 
 func (r *results) addUnidentified(f Finding) {
 	if r.skipsUnidentified || f.Stored { // the record of a stored job has been examined
@@ -78,7 +77,7 @@ func (r *results) addUnidentified(f Finding) {
 	case len(r.unidentified) < maxFindings:
 		r.unidentified = append(r.unidentified, Finding{Router: f.Router, Address: f.Address, Topic: f.Topic, State: f.State, Count: f.Count})
 	default:
-		r.err = errManyUnidentified
+		r.err = errTooMany
 	}
 }
 

@@ -74,7 +74,6 @@ func (r *Router) Search(ctx context.Context, messageID string) ([]Finding, error
 		pending.Search(conn, search)
 	})
 	r.table.Topics.Search(search)
-	err := r.spool.Search(ctx, search, pace)
 	before := found.matches
 	searchQueues()
 	eachConnection(func(c Connection, conn *transport.Conn) {
@@ -84,7 +83,9 @@ func (r *Router) Search(ctx context.Context, messageID string) ([]Finding, error
 	if found.matches == before { // a receiver may have given the message back meanwhile
 		found.skipsUnidentified = true
 		searchQueues()
+		found.skipsUnidentified = false
 	}
+	err := r.spool.Search(ctx, search, pace) // last, because it may take long
 	return found.list(), cmp.Or(ctx.Err(), err, found.err)
 }
 

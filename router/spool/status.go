@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"sluice/amqp/clock"
 )
 
 // Counts say what has become of stored jobs since the router's start. Stored includes the jobs found on the disk at the start, and
@@ -131,6 +133,9 @@ func (s *Spool) Status() (st Status) {
 			row = q.status
 			q.mu.Unlock()
 			row.Oldest = cmp.Or(q.feeder.link.oldest(), row.Oldest)
+			if row.Oldest == 0 && row.Jobs > 0 { // they have just got their outcomes
+				row.Oldest = clock.Now()
+			}
 		}
 		row.Key, row.Name, row.Counts = key, publicName(key), t.counts()
 		st.Queues = append(st.Queues, row)

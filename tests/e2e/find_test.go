@@ -34,7 +34,7 @@ func searchFrom(t *testing.T, p *amqptest.Peer, id string) *searchResult {
 	s := &searchResult{t: t, states: map[string]string{}}
 	p.Write(tapAttach(fmt.Sprintf(`{"find": %q}`, id)), amqptest.Flow(0, 0, 1<<20))
 	for began, isDone := time.Now(), false; !isDone && s.ended == ""; time.Sleep(50 * time.Millisecond) {
-		if time.Since(began) > 10*time.Second {
+		if time.Since(began) > 2*time.Minute {
 			t.Fatalf("the search does not end; the routers are %v", s.states)
 		}
 		for _, f := range p.All("") {
@@ -169,6 +169,22 @@ func TestFind_LargeJobsAndFailingDisks(t *testing.T) {
 		logNumbers(d.client(), "q", busyWorker)
 		wait(10)
 		d.wantEmpty()
+	})(t)
+}
+
+// A router whose search takes long does not count as silent.
+func TestFind_SlowDisk(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		d, office, _ := newEdgeDepot(t, storedQueue)
+		d.store(jobs{to: "q", count: 1100, edit: numberedID})
+		d.disk.Before(func(op string) error {
+			if op == "read" {
+				time.Sleep(4 * time.Second)
+			}
+			return nil
+		})
+		searchAt(t, office, "id-1099").want("depot q: on disk behind 1099 jobs").wantStates("depot:searched office:searched")
+		d.disk.Before(nil)
 	})(t)
 }
 

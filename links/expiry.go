@@ -103,8 +103,9 @@ func (d *Delivery) sharesDeadline(first, bare []byte) bool {
 	return a.At != 0 && (a.Created > 0) == (b.Created > 0) && a.Lifetime(0) == b.Lifetime(0)
 }
 
-// ttlFor returns the ttl that the message has when it is sent to p now, or 0 for none.
-func (d *Delivery) ttlFor(p *Peer, now int64) uint32 {
+// ttlFor returns the ttl that the message has when it is sent on s now, or 0 for none. Routers and inspecting receivers need the
+// remaining time whatever the Deadline comes from.
+func (d *Delivery) ttlFor(s *Sender, now int64) uint32 {
 	const ms = int64(time.Millisecond)
 	var left int64
 	switch {
@@ -112,7 +113,7 @@ func (d *Delivery) ttlFor(p *Peer, now int64) uint32 {
 		return d.header.TTL
 	case d.header.TTL > 0:
 		left = min((d.Deadline-now+ms-1)/ms, int64(d.header.TTL))
-	case p.Router:
+	case s.peer.Router, s.inspects:
 		left = (d.Deadline - now + ms - 1) / ms
 	default:
 		return 0

@@ -29,6 +29,12 @@ address {
  unsettledTimeoutSeconds: 3
 }
 address {
+ prefix: perishable
+ workQueue: yes
+ acceptWhen: queued
+ ttlSeconds: 10
+}
+address {
  prefix: failed
  workQueue: yes
 }
@@ -267,6 +273,17 @@ func TestReceivePutsAJobBackBeforeItExpires(t *testing.T) {
 	rig.Must(t, out.Send(message, false))
 	b.WaitFor("text 1. put back")
 	wantTexts(t, m.Addr("A"), "jobs", 1, 1)
+}
+
+func TestReceivePutsAJobBackBeforeTheTTLOfItsQueue(t *testing.T) {
+	m := receiveMesh(t)
+	out := rig.Sender(t, rig.Session(t, m.Addr("A")), "perishable", raw.SenderOptions{})
+	b := browser.Open(t, page(m.Router("A"))+"#/addresses/perishable")
+	b.Click("Receive here")
+	b.WaitFor("Receivers (1)")
+	sendTexts(t, out, 1, false)
+	b.WaitFor("text 1. put back")
+	wantTexts(t, m.Addr("A"), "perishable", 1, 1)
 }
 
 // A router keeps no copy of a message above 32 MiB once it has sent that much of it.

@@ -268,11 +268,9 @@ func (d *Delivery) logDrop(f Fate, outcome *messaging.DeliveryState) {
 }
 
 func (d *Delivery) logFailure(f Fate, outcome *messaging.DeliveryState) {
-	if f == FateDiscarded || (settle.IsUnmatched(outcome) && !d.Job().WasAccepted()) {
-		d.logResult(FateDiscarded.Result(), 1)
-		return
+	if f != FateDiscarded {
+		d.Explain(d.failureReason(f, outcome))
 	}
-	d.Explain(d.failureReason(f, outcome))
 	d.logResult(f.Result(), 1)
 }
 
@@ -288,7 +286,7 @@ func (d *Delivery) failureReason(f Fate, outcome *messaging.DeliveryState) strin
 	case d.Job().IsJob() && d.Shares() == 0:
 		return "the job " + d.Job().Ending(*outcome).String()
 	case settle.CountedAs(outcome) == messaging.StateReleased, settle.Has(outcome, settle.KeyReleased):
-		return "no receiver took it"
+		return "a receiver released it, or none was available"
 	}
 	return "it failed at a receiver, or on the way to one"
 }

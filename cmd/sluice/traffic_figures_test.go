@@ -81,6 +81,7 @@ func TestTrafficCountsEachMessageOnce(t *testing.T) {
 		"a copy is lost":   {"sensors/a", "sensors/# --share a", "sensors/# --reject", "fromClients=100 received=200 accepted=100 dropped=100 lostCopies=100"},
 		"stored":           {"audited/a", "audited/# --share audit", "audited/#", accepted},
 		"stored, one hung": {"audited/a", "audited/# --share audit", "audited/# --hold", accepted},
+		"stored, selector": {"audited/a", "audited/# --share audit", "audited/# --selector x=1", accepted},
 		"stored, rejected": {"audited/a", "audited/# --share audit --reject", "audited/#", accepted + " storedFailed=100"},
 	} {
 		for _, at := range []string{"aaa", "ebb", "eab", "bee"} { // the routers of the sender and of the two subscribers

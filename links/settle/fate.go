@@ -35,6 +35,7 @@ func (f Fate) failed() bool { return !f.Delivered() && f != FateDiscarded }
 type Message struct {
 	Settled       bool // the sender has settled the message, or has detached
 	AcceptedEarly bool // the sender was sent accepted before any receiver had accepted the message
+	Queued        bool // it was accepted early by a queue or subscription, which owes it to a worker
 	Copied        bool // the message has other copies, whose outcomes may hide the outcome of this copy
 	Job           bool // it is at a work queue, and the sender gets rejected in place of any other failure
 	CutOff        bool // the router has aborted the message, and has sent rejected to the sender
@@ -64,7 +65,7 @@ func (e End) fate(m Message, outcome *messaging.DeliveryState) Fate {
 	byClient := byPeer && !e.ToRouter
 	switch kind := CountedAs(outcome); {
 	case IsUnmatched(outcome), Has(outcome, KeyEdgeOnly):
-		if m.AcceptedEarly {
+		if m.Queued {
 			return FateDropped
 		}
 		return FateDiscarded

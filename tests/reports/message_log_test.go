@@ -11,6 +11,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/encoding"
+	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
@@ -102,7 +103,7 @@ func TestLogHasTheOutcomeOfEachMessage(t *testing.T) {
 				r.wantLog(
 					"id=one address=a outcome=accepted told=accepted to=office",
 					"id=2 address=a outcome=rejected reason=app:bad: no such pallet told=rejected to=office",
-					"id=cafe address=a outcome=released reason=no receiver took it told=released to=office",
+					"id=cafe address=a outcome=released reason=a receiver released it, or none was available told=released to=office",
 					"id=00000000-0000-0000-0000-000000000001 address=a outcome=modified reason=it failed at a receiver, or on the way to one told=modified to=office",
 					"address=a outcome=accepted told=accepted to=office",
 					"id=large address=a outcome=accepted told=accepted to=office",
@@ -126,7 +127,7 @@ func TestLogOfPresettledMessages(t *testing.T) {
 		r.wantLog(
 			"id=near address=near outcome=delivered to=alarm",
 			"id=far address=far outcome=delivered to=office",
-			"id=nowhere address=nowhere outcome=dropped reason=no receiver took it to=office",
+			"id=nowhere address=nowhere outcome=dropped reason=a receiver released it, or none was available to=office",
 			"id=late address=idle outcome=expired reason=its ttl ran out",
 		)
 	})
@@ -175,7 +176,8 @@ func TestLogOfAnExchange(t *testing.T) {
 		for _, subject := range []string{"a", "b"} {
 			must(r, out.Send(message(subject, "x", 20, func(m *messaging.Message) { m.Properties.Subject = subject }), false))
 		}
-		r.wantLog("id=a address=x outcome=delivered told=accepted to=alarm", "id=b address=x outcome=released reason=no receiver took it told=released")
+		r.wantLog("id=a address=x outcome=delivered told=accepted to=alarm",
+			"id=b address=x outcome=released reason=a receiver released it, or none was available told=released")
 	})
 }
 
@@ -246,6 +248,17 @@ func TestLogOfStoredJobs(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLogOfAStoredJobThatIsSentSettled(t *testing.T) {
+	withLog(t, bubble.Options{Addresses: []config.Address{storedQueue}}, func(r *rig) {
+		must(r, r.sender("q").Send(message("job", "q", 20, nil), false))
+		wait(1)
+		atMostOnce := func(a *frames.Attach) { a.SenderSettleMode = amqp.SenderSettleSettled }
+		r.session(r.depot, "billing").MustReceiver("q", raw.ReceiverOptions{Credit: 10, Attach: atMostOnce})
+		wait(7)
+		r.wantLog("id=job address=q outcome=stored told=accepted", "id=job address=q outcome=done to=billing")
+	})
 }
 
 func TestLogOfAStoredSubscription(t *testing.T) {

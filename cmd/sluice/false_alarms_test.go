@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -8,6 +9,7 @@ import (
 
 	"sluice/cmd/internal/command/commandtest"
 	"sluice/router/control/config"
+	"sluice/router/spool/spooltest"
 )
 
 // inChangedPlants is inPlants with other settings for the queue "jobs".
@@ -36,6 +38,53 @@ func TestLargeBacklogThatShrinksIsNoProblem(t *testing.T) {
 					time.Sleep(11 * time.Second)
 					if table := p.problemTable(); table != "" {
 						t.Fatalf("after %d s, stat says %q", 11*(i+1), table)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestBacklogThatShrinksDespiteArrivalsIsNoProblem(t *testing.T) {
+	inChangedPlants(t, func(queue *config.Address) { queue.AcceptWhen = "queued" }, func(t *testing.T, p *plant) {
+		p.work(time.Second, false)
+		time.Sleep(time.Second)
+		p.once(p.producerAt, "send", "jobs", "x", "--count", "150", "--timeout", "1h")
+		p.once(p.producerAt, "send", "jobs", "x", "--count", "1000", "--rate", "0.6", "--timeout", "1h")
+		time.Sleep(15 * time.Second)
+		for i := range 20 {
+			time.Sleep(7 * time.Second)
+			if table := p.problemTable(); table != "" {
+				t.Fatalf("after %d s, stat says %q", 22+7*i, table)
+			}
+		}
+	})
+}
+
+// The worker's router sees only the part of the backlog that the spool has sent, which is refilled again and again.
+func TestStoredBacklogOfASiteIsAProblemUnlessItShrinks(t *testing.T) {
+	commandtest.StartSignalHandling()
+	for rate, want := range map[string]bool{"1": false, "15": true} {
+		t.Run(rate+" arrivals a second", func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newPlant(t, false, "")
+				defer p.close()
+				site := p.options
+				site.Disk, site.Addresses = spooltest.New(), slices.Clone(site.Addresses)
+				site.Addresses[0].AcceptWhen = "stored"
+				p.mesh.AddEdge(site, "E").Join(p.mesh.Router("A"))
+				p.mesh.Settle()
+				p.once("E", "send", "jobs", "x", "--count", "5000", "--timeout", "1h")
+				time.Sleep(5 * time.Second)
+				p.once("E", "send", "jobs", "x", "--count", "100000", "--rate", rate, "--timeout", "1h")
+				p.work(100*time.Millisecond, false)
+				if want {
+					time.Sleep(35 * time.Second)
+				}
+				for i := range 25 {
+					time.Sleep(7 * time.Second)
+					if table := p.problemTable(); strings.Contains(table, "do not keep up") != want || (table != "") != want {
+						t.Fatalf("at check %d, stat says %q", i, table)
 					}
 				}
 			})
@@ -127,6 +176,10 @@ func TestUnsubscribeIsNoProblem(t *testing.T) {
 				s.do("sleep 20s")
 				if out := s.do("sluice stat problems --all"); strings.Contains(out, "WARNING") {
 					t.Errorf("stat says %s", out)
+				}
+				sites := s.mesh.Router("A").Inside().Edges.Reports(time.Now())
+				if len(sites) != 1 || sites[0].RecentLoss != 0 {
+					t.Errorf("the edge router reports %+v", sites)
 				}
 			})
 		})

@@ -122,6 +122,17 @@ func TestOfficeServesAFailingDisk(t *testing.T) {
 	})
 }
 
+func TestBacklogOfASiteIncludesJobsThatWaitForTheDisk(t *testing.T) {
+	withRig(t, bubble.Options{Addresses: []config.Address{storedQueue}}, func(r *rig) {
+		r.depot.Disk().SetCapacity(1)
+		r.send("q", 5, false, nil)
+		wait(15)
+		r.wantSeries(`waiting{site="depot"}`, 5, 5)
+		r.depot.Disk().SetCapacity(0)
+		r.drain("q")
+	})
+}
+
 func TestSiteBehindASilentLineIsAbsent(t *testing.T) {
 	withRig(t, bubble.Options{}, func(r *rig) {
 		for range 60 {

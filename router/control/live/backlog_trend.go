@@ -11,30 +11,47 @@ const jitter = 2
 
 // A backlogTrend follows the backlog of one worker from its last peak.
 type backlogTrend struct {
-	size, peak int
-	peakDone   uint32 // the worker's count of finished jobs at the peak
-	peakAt     time.Time
-	refilled   bool // jobs have arrived while the worker was reducing the backlog
+	last, peak, low backlogSample // low is the smallest since peak
+	rise            int           // the most by which the backlog has exceeded an earlier low since the peak
+	refilled        bool          // jobs have arrived while the worker was reducing the backlog
 }
 
-// sample records the size of the backlog, and the worker's count of finished jobs, which is a serial number.
-func (t *backlogTrend) sample(size int, done uint32, now time.Time) {
-	t.size = size
-	finished := int(int32(done - t.peakDone))
-	if t.peakAt.IsZero() {
-		finished = 0
-	} else if size <= t.peak && 2*(t.peak-size+jitter) >= finished {
-		return // at least half of the finished jobs have not been replaced
+// A backlogSample is the size of a backlog at one time.
+type backlogSample struct {
+	size int
+	done uint32 // the worker's count of finished jobs, which is a serial number
+	at   time.Time
+}
+
+func (s backlogSample) finishedSince(earlier backlogSample) int {
+	return int(int32(s.done - earlier.done))
+}
+
+// sample records s. It becomes the new peak if it exceeds the old one, or if the worker has finished jobs for the duration age
+// without reaching a new low.
+func (t *backlogTrend) sample(s backlogSample, age time.Duration) {
+	t.last = s
+	hasLevelled := s.at.Sub(t.low.at) >= age && s.finishedSince(t.low) > jitter
+	switch {
+	case t.peak.at.IsZero():
+		t.peak, t.low = s, s
+	case s.size < t.low.size:
+		t.low = s
+	case s.size > t.peak.size, hasLevelled:
+		t.refilled = t.refilled || s.finishedSince(t.peak) > jitter
+		t.peak, t.low, t.rise = s, s, 0
+	default:
+		t.rise = max(t.rise, s.size-t.low.size)
 	}
-	t.refilled = t.refilled || finished > jitter
-	t.peak, t.peakDone, t.peakAt = size, done, now
 }
 
 // shrinks reports whether the workers are emptying the backlog. It must have shrunk for half of the duration age, or for all
-// of it if it has been refilled before.
+// of it if it has been refilled before. The net fall must exceed the backlog's own fluctuation, unless the worker has finished
+// too few jobs for that.
 func (t *backlogTrend) shrinks(age time.Duration, now time.Time) bool {
 	if !t.refilled {
 		age /= 2
 	}
-	return t.size < t.peak && now.Sub(t.peakAt) >= age
+	margin := min(jitter+2*t.rise, max(t.last.finishedSince(t.peak)/2-jitter, 0))
+	return t.peak.size-t.last.size > margin && now.Sub(t.peak.at) >= age
 }

@@ -38,13 +38,14 @@ func (st *State) reportUpstream(problems []measure.Problem, now time.Time) {
 	})
 	r.Dropped = table.Past.Dropped() // first, so that an address that ends meanwhile is missed rather than counted twice
 	table.All(func(a *forward.Address) { r.Dropped += a.Stats.Dropped() })
-	r.Dropped, r.SubscriptionLost = max(r.Dropped, x.last.Dropped), table.Topics.TotalLost()
+	r.Dropped -= min(table.Topics.DroppedOnPurpose(), r.Dropped) // last, so that it covers all that has been added
+	r.Dropped, r.SubscriptionLost = max(r.Dropped, x.last.Dropped), table.Topics.TotalUnintended()
 
 	spool := st.Spool.Status()
 	r.HasSpool, r.SpoolLost = oneIf(spool.InUse), spool.GivenUp+spool.Damaged
 	r.SpoolBytes, r.SpoolCapacity = uint64(max(spool.Bytes, 0)), uint64(max(spool.Capacity, 0))
 	for _, q := range spool.Queues {
-		r.Waiting += uint64(q.Unsent)
+		r.Waiting += uint64(waitingInSpool(&q))
 		r.StoredJobs += uint64(q.Jobs)
 		r.FailingQueues += oneIf(q.Err != nil)
 		r.FullQueues += oneIf(q.Full)

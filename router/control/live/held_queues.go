@@ -18,6 +18,7 @@ type heldQueue struct {
 	sender   *Connection // the one with the most messages
 	inFlight int64
 	seen     time.Time // the last scan that found a sender held back
+	wasLong  bool      // its backlog has needed longer than StuckAfter, when it had lasted that long
 }
 
 // lasts reports whether senders have been held back for the duration age. The queue q may be nil.
@@ -67,8 +68,9 @@ func (st *State) hasWorkers(key string) bool {
 	return t.Ingress == t.Egress
 }
 
-// addHeldQueues adds the queues whose slow workers are at other routers to the snapshot. It leaves out a backlog that is finished within
-// StuckAfter, which is refilled often enough for the workers' router to notice.
+// addHeldQueues adds the queues whose slow workers are at other routers to the snapshot. It leaves out a backlog that has always been finished
+// within StuckAfter, which is refilled often enough for the workers' router to notice. A longer one stays a problem while the sender's
+// credit window contracts, which that router takes for a shrinking backlog.
 func (v *survey) addHeldQueues() {
 	const minFinished = 2
 	hasSlowWorker := make(map[*forward.Address]bool) // at this router, which then reports that worker
@@ -81,8 +83,8 @@ func (v *survey) addHeldQueues() {
 			continue
 		}
 		age := max(v.s.StuckAfter, jobTime(a))
-		isLong := float64(q.inFlight) >= q.rate()*age.Seconds()
-		if q.lasts(age) && isLong && q.progresses(minFinished, v.s.Now) && !hasSlowWorker[a] {
+		q.wasLong = q.wasLong || (q.lasts(age) && float64(q.inFlight) >= q.rate()*age.Seconds())
+		if q.wasLong && q.progresses(minFinished, v.s.Now) && !hasSlowWorker[a] {
 			v.s.HeldQueues = append(v.s.HeldQueues, problems.HeldQueue{Key: key, Sender: v.peer(q.sender), Since: q.began, Rate: q.rate(), InFlight: int(q.inFlight)})
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"sluice/router/control/live/internal/problems"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
+	"sluice/router/peer/edges"
 )
 
 const (
@@ -39,6 +40,7 @@ type pace struct {
 	worked  time.Duration // the total time in which it finished messages while others waited
 
 	trend      backlogTrend
+	siteTrend  backlogTrend // of the stored jobs of the edge routers that send to the address
 	lastBehind time.Time
 	reported   bool // it has been reported as a slow worker of a queue
 }
@@ -87,6 +89,7 @@ func isQueue(a *forward.Address) bool {
 // samplePaces updates the paces of the clients that are behind. It is called about once a second, with State.looking held.
 func (st *State) samplePaces(now time.Time) {
 	behind := make(map[transport.Link]*pace)
+	atSites, age := st.storedAtSites(now), time.Duration(st.stuck.age.Load())
 	st.Shared.Table.Active(func(a *forward.Address) {
 		for _, b := range a.Backlogs() {
 			if b.Link == nil || b.Link.Info().Class != links.Endpoint {
@@ -104,7 +107,10 @@ func (st *State) samplePaces(now time.Time) {
 				p = &pace{address: a, backlog: b, since: now, sampled: now}
 			}
 			_, onDisk := st.Spool.Backlog(a.Key)
-			p.trend.sample(b.Waiting+b.Unsettled+onDisk, b.Done, now)
+			p.trend.sample(backlogSample{size: b.Waiting + b.Unsettled + onDisk, done: b.Done, at: now}, age)
+			if stored := atSites[a.Key]; stored > 0 {
+				p.siteTrend.sample(backlogSample{size: stored, done: b.Done, at: now}, age)
+			}
 			p.lastBehind = now
 			behind[b.Link] = p
 		}
@@ -115,6 +121,37 @@ func (st *State) samplePaces(now time.Time) {
 		}
 	}
 	st.paces = behind
+}
+
+// storedAtSites returns, by address, the stored jobs of the edge routers that are sending to it. An edge router reports only one
+// figure for all its queues.
+func (st *State) storedAtSites(now time.Time) map[string]int {
+	type source struct {
+		key  string
+		edge *edges.Edge
+	}
+	stored, counted := make(map[string]int), make(map[source]bool)
+	for _, k := range st.seen.active {
+		if !k.in || k.conn.Role != config.RoleEdge {
+			continue
+		}
+		if e, ok := k.conn.Peer().(*edges.Edge); ok && !counted[source{k.address, e}] {
+			counted[source{k.address, e}] = true
+			stored[k.address] += e.StoredJobs(now)
+		}
+	}
+	return stored
+}
+
+// backlogShrinks reports whether the worker's backlog shrinks, here or on the disks of edge routers. An edge router keeps refilling
+// the backlog here until its disk is empty. Its reports are seconds apart, so a new siteTrend gets the duration age to show a fall.
+func (p *pace) backlogShrinks(age time.Duration, now time.Time) bool {
+	site := &p.siteTrend
+	if now.Sub(site.last.at) >= age {
+		return p.trend.shrinks(age, now)
+	}
+	isNew := !site.refilled && now.Sub(site.peak.at) < age
+	return isNew || site.shrinks(age, now) || (!p.trend.refilled && p.trend.shrinks(age, now))
 }
 
 // continues reports whether to keep a pace although the current sample has not found its receiver behind. Such gaps are
@@ -135,7 +172,7 @@ func (p *pace) continues(now time.Time) bool {
 // growing while jobs are being finished is still reported after age. The workers of a queue are not slow if
 // their backlog shrinks, unless it is full or holds senders of this router back.
 func (p *pace) isSlow(age time.Duration, now time.Time, holdsSenders bool) bool {
-	if isQueue(p.address) && p.address.Gate() != links.GateFull && !holdsSenders && p.trend.shrinks(age, now) {
+	if isQueue(p.address) && p.address.Gate() != links.GateFull && !holdsSenders && p.backlogShrinks(age, now) {
 		return false
 	}
 	limit := max(age, jobTime(p.address))

@@ -10,6 +10,9 @@ import (
 
 // An address knows only the window of its stored jobs that is in memory. This file adds the rest to the reports about it.
 
+// waitingInSpool returns the number of waiting jobs that the queue's address does not know: those on the disk, and those that wait for it.
+func waitingInSpool(q *spool.QueueStatus) int { return q.Unsent + q.Arriving }
+
 // addStoredJobs adds the jobs on the disk to the rows of their queues.
 func (st *State) addStoredJobs(t *trafficTable) {
 	for _, q := range st.Spool.Status().Queues {
@@ -17,7 +20,7 @@ func (st *State) addStoredJobs(t *trafficTable) {
 		row.StoredJobs += q.Jobs
 		row.StoredBytes += q.Bytes
 		row.StoredFailed += q.GivenUp + q.DeadLetters + q.Damaged
-		row.Waiting += q.Unsent + q.Arriving
+		row.Waiting += waitingInSpool(&q)
 		row.DeadLetters = max(row.DeadLetters, q.DeadLetters)
 		if traffic.WorkQueueOf(row) == nil && q.Jobs > 0 { // the configuration has lost its section
 			traffic.SetWorkQueue(row, &traffic.WorkQueue{AcceptStored: true})

@@ -1,6 +1,7 @@
 package edges
 
 import (
+	"math"
 	"time"
 
 	"sluice/router/wire"
@@ -27,6 +28,14 @@ func (e *Edge) noteReport(heartbeat []byte) {
 	if r, ok := wire.DecodeReport(heartbeat); ok {
 		e.report.Store(&timedReport{r, time.Now()})
 	}
+}
+
+// StoredJobs returns the number of jobs that the edge router has on its disk for all addresses, or 0 if it has no valid report.
+func (e *Edge) StoredJobs(now time.Time) int {
+	if r := e.report.Load(); r != nil && now.Sub(r.at) < reportLifetime {
+		return int(min(r.StoredJobs, math.MaxInt32))
+	}
+	return 0
 }
 
 // Reports returns the valid reports of the edge routers that use their connections. It takes no connection's lock.

@@ -135,6 +135,16 @@ var alarms = []alarm{
 		`sluice_site_expected{job="sluice",instance="a",site="w1"}`: "1x5 stale",
 		`sluice_info{job="sluice",instance="a"}`:                    "1x1500",
 	}, []int{11, 1440}, []int{10, 1450}},
+	{"SluiceSiteVanished", map[string]string{ // its interior router's pod has been replaced
+		`sluice_site_expected{job="sluice",instance="10.0.0.1",site="w1"}`: "1x5 stale",
+		`sluice_info{job="sluice",instance="10.0.0.1",id="a-0"}`:           "1x5 stale",
+		`sluice_info{job="sluice",instance="10.0.0.2",id="a-0"}`:           "_x8 1x30",
+	}, []int{13, 30}, []int{12}},
+	{"", map[string]string{ // its interior router is gone, and only another one is left
+		`sluice_site_expected{job="sluice",instance="10.0.0.1",site="w1"}`: "1x5 stale",
+		`sluice_info{job="sluice",instance="10.0.0.1",id="a-0"}`:           "1x5 stale",
+		`sluice_info{job="sluice",instance="10.0.0.2",id="a-1"}`:           "1x30",
+	}, nil, []int{13, 30}},
 	{"SluiceSiteVanished", map[string]string{ // and is back
 		`sluice_site_expected{job="sluice",instance="a",site="w1"}`: "1x5 stale _x19 1x5",
 		`sluice_info{job="sluice",instance="a"}`:                    "1x30",

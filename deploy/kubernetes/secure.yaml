@@ -1674,6 +1674,7 @@ spec:
             summary: 'subscriptions at {{ $labels.instance }} have lost messages'
             description: >-
               Publishers may have seen accepted from other subscriptions. sluice stat problems names the subscription and the cause.
+              If it names none, a client or an operator has ended a subscription while messages were waiting.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSubscriptionLost'
   
         - alert: SluiceTopicUnmatched
@@ -1891,8 +1892,10 @@ spec:
       rules:
         - alert: SluiceSiteVanished
           # It is silent where SluiceRouterDown, SluiceRouterLost or SluiceSiteUnreachable has the cause.
+          # It finds the interior router by its id, because a pod that is replaced gets another instance.
           expr: >-
-            max by (site) (last_over_time(sluice_site_expected[1d]) == 1 and on (instance, job) sluice_info)
+            max by (site) (last_over_time(sluice_site_expected[1d]) == 1
+            and on (instance, job) (last_over_time(sluice_info[1d]) and on (id, job) sluice_info))
             unless on (site) sluice_site_expected
             unless on (site) label_replace(sluice_problem{kind=~"lost-router|unreachable-site"}, "site", "$1", "name", "(.*)")
           for: 5m

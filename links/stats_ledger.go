@@ -148,6 +148,15 @@ func (b *Balance) Release() {
 	s.overflow.absorb(&c)
 }
 
+// Has reports whether the ledger has a balance for an address, used or unused.
+func (l *Ledger) Has(address string) bool {
+	name := l.nameOf(address)
+	s := l.shard(name)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.balances[name] != nil
+}
+
 // AddDropped counts n messages for an address as received and dropped. It is for losses that have no Delivery.
 func (l *Ledger) AddDropped(address string, n int) {
 	if b := l.find(address, true); b != nil {

@@ -15,6 +15,7 @@ import (
 )
 
 // inShell runs f in fake time. The routers have a disk, the stored queue "kept", and a stored subscription to the topic "audited".
+// The dead letters of the queues "fragile/kept" and "fragile/held" go to the stored queue "dead".
 func inShell(t *testing.T, f func(*shellSession)) {
 	t.Helper()
 	commandtest.StartSignalHandling()
@@ -22,6 +23,9 @@ func inShell(t *testing.T, f func(*shellSession)) {
 		s := newShellSession(t, func(o *bubble.Options) {
 			o.Disk = spooltest.New()
 			o.Addresses = append(o.Addresses, config.Address{Prefix: "kept", WorkQueue: true, AcceptWhen: "stored"},
+				config.Address{Prefix: "fragile/kept", WorkQueue: true, AcceptWhen: "stored", DeadLetterAddress: "dead"},
+				config.Address{Prefix: "fragile/held", WorkQueue: true, DeadLetterAddress: "dead"},
+				config.Address{Prefix: "dead", WorkQueue: true, AcceptWhen: "stored"},
 				config.Address{Prefix: "audited", Distribution: "topic"}, config.Address{Pattern: "$share/audit/audited/#", AcceptWhen: "stored"})
 		})
 		defer s.do("interrupt")
@@ -115,6 +119,66 @@ func TestTrafficShowsLaterFailuresApart(t *testing.T) {
 		s.do("sluice receive sensors/a --reject &")
 		s.do("sluice send sensors/a x --count 2")
 		s.wantOutput("sluice stat traffic sensors/a", "2 accepted, lost copies: 2,")
+	})
+}
+
+func TestIdleTrafficRowStaysWhole(t *testing.T) {
+	inShell(t, func(s *shellSession) {
+		s.do("sluice receive sensors/a --reject --count 2 &")
+		s.do("sluice send sensors/a x --count 2")
+		s.do("wait")
+		s.do("sluice send kept x")
+		s.do("sluice receive kept --reject --count 1")
+		for range 2 {
+			s.do("sleep 4m")
+			s.wantOutput("sluice stat traffic sensors/a", "sensors/a 0 0 2 2 0 0 0 2 rejected")
+			s.wantFigures("fromClients=3 received=3 accepted=1 rejected=2 storedFailed=1")
+		}
+		s.do("sleep 4m")
+		s.wantOutput("sluice stat traffic kept", "kept 0 0 1 1 0 0 0 1 accepted,")
+		s.wantFigures("fromClients=1 received=1 accepted=1 storedFailed=1")
+		if out := s.do("sluice stat traffic"); strings.Contains(out, "sensors/a") {
+			t.Errorf("a part of the row is left:\n%s", out)
+		}
+	})
+}
+
+func TestDeadLetterRowAddsUp(t *testing.T) {
+	for _, queue := range []string{"fragile/kept", "fragile/held"} {
+		t.Run(queue, func(t *testing.T) {
+			inShell(t, func(s *shellSession) {
+				s.do("sluice receive dead &")
+				s.do("sluice receive " + queue + " --reject &")
+				s.do("sluice send " + queue + " x --count 3")
+				s.do("sleep 3s")
+				s.wantOutput("sluice stat traffic dead", "dead 0 1 3 3 0 0 0 3 accepted")
+				s.wantOutput("sluice stat traffic dead -o json", `"fromClients":0`)
+			})
+		})
+	}
+}
+
+func TestQueuesNameStoppedRouters(t *testing.T) {
+	inShell(t, func(s *shellSession) {
+		s.do("mesh")
+		s.do("sluice send kept x --count 5 --url amqp://e")
+		s.do("stop E")
+		s.do("sleep 5s")
+		out := s.wantOutput("sluice stat queues", "router E has been stopped since", "stored jobs on its disk are not counted")
+		if strings.Contains(out, "exit") {
+			t.Errorf("the command has failed: %s", out)
+		}
+	})
+}
+
+func TestSpoolIsNoSender(t *testing.T) {
+	inShell(t, func(s *shellSession) {
+		s.do("sluice send kept x --count 5")
+		s.do("sleep 2s")
+		s.wantOutput("sluice stat addresses kept -o json", `"senderCount":0`)
+		s.do("sluice send kept x --count 100 --rate 1 &")
+		s.do("sleep 2s")
+		s.wantOutput("sluice stat addresses kept -o json", `"senderCount":1`)
 	})
 }
 

@@ -37,6 +37,9 @@ func (a *Address) balance(r *links.Receiver, d *links.Delivery) *links.Balance {
 		return nil
 	}
 	ledger := links.LedgerOf(r.Conn())
+	if r.Peer().Spool {
+		ledger = a.hooks().Active.Ledger
+	}
 	switch {
 	case ledger == nil:
 		return nil

@@ -23,7 +23,7 @@ func (l *Look) noteAbsent(ctx context.Context, sources []*source) {
 			routers = append(routers, s.Router)
 		}
 	}
-	l.noteStopped(ctx, routers)
+	l.noteStopped(ctx, routers, "")
 	if l.Rows == 0 && len(l.Failed) == 0 && l.Scope != nil && l.Scope.WholeMesh() {
 		l.failUnreachable(ctx, routers)
 	}
@@ -50,8 +50,8 @@ func (l *Look) failUnreachable(ctx context.Context, routers []Router) {
 	}
 }
 
-// noteStopped names the routers that have shut down cleanly. Qpid Dispatch keeps no such record.
-func (l *Look) noteStopped(ctx context.Context, routers []Router) {
+// noteStopped names the routers that have shut down cleanly, and appends suffix to each note. Qpid Dispatch keeps no such record.
+func (l *Look) noteStopped(ctx context.Context, routers []Router, suffix string) {
 	answers := make([][]Record, len(routers))
 	errs := make([]error, len(routers))
 	askEach(routers, func(i int) { answers[i], errs[i] = readIfKnown(ctx, routers[i], stoppedQuery) })
@@ -65,7 +65,8 @@ func (l *Look) noteStopped(ctx context.Context, routers []Router) {
 		delete(stopped, r.ID) // it has just returned
 	}
 	for _, id := range slices.Sorted(maps.Keys(stopped)) {
-		l.Notes = append(l.Notes, fmt.Sprintf("router %s has been stopped since %s", id, clock(time.Unix(int64(stopped[id]), 0), time.Now())))
+		since := clock(time.Unix(int64(stopped[id]), 0), time.Now())
+		l.Notes = append(l.Notes, fmt.Sprintf("router %s has been stopped since %s%s", id, since, suffix))
 	}
 }
 

@@ -46,6 +46,7 @@ type Column struct {
 	optional  bool              // see ifSet
 	wide      bool              // only where there is room without end
 	counter   bool              // only goes up: its rate is of interest
+	sortsRaw  bool              // sorts by its value, not by what it displays
 	any       bool              // needs only one of its attributes
 	wrong     func(any) bool    // tells which values are marked; nil: none
 }
@@ -98,6 +99,9 @@ func (c Column) formerly(title string) Column { c.former = title; return c }
 
 // displays gives tables another value than CSV has, which may use the view's extra attributes.
 func (c Column) displays(value func(*Record) any) Column { c.display = value; return c }
+
+// sortsByAttribute says that a column with a display still sorts by its attribute, which lets routers select the first rows.
+func (c Column) sortsByAttribute() Column { c.sortsRaw = true; return c }
 
 // onlySorts says that the column is never shown.
 func (c Column) onlySorts() Column { c.sortOnly = true; return c }

@@ -353,6 +353,9 @@ func (l *Look) sorted(v *View, served map[string]bool) (order, error) {
 			continue
 		}
 		shown, descend := c.as(l.Format), c.descends()
+		if c.sortsRaw {
+			shown = *c
+		}
 		if i == 0 && l.Reverse {
 			descend = !descend
 		}

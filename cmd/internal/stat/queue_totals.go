@@ -34,7 +34,8 @@ var trafficQuery = management.Query{Type: schema.Prefix + "traffic", Wanted: []s
 
 // sectionQuery reads the address sections of a router's configuration.
 var sectionQuery = management.Query{
-	Type: schema.Prefix + "router.config.address", Wanted: []string{"prefix", "pattern", "workQueue", "singleActive", "messageGroups", "deadLetterAddress"},
+	Type:   schema.Prefix + "router.config.address",
+	Wanted: []string{"prefix", "pattern", "workQueue", "singleActive", "messageGroups", "deadLetterAddress", "acceptWhen"},
 }
 
 // subscriptionQuery reads the named subscriptions, which are work queues even while they have no traffic.
@@ -60,7 +61,7 @@ type addressTotal struct {
 type section struct {
 	name, deadLetterAddress string // name is the prefix or the pattern
 	pattern                 address.Pattern
-	isQueue                 bool
+	isQueue, stores         bool
 	declares                bool // it declares the subscription with its name, and applies to no address
 }
 
@@ -78,6 +79,7 @@ type queueTotals struct {
 	sections  map[address.Pattern]section // of work queues
 	used      map[address.Pattern]bool    // the sections that apply to a listed address
 	absent    map[string]bool
+	stores    bool // some router has stored jobs, or a section with acceptWhen: stored
 }
 
 // combineQueues returns one row for each work queue. It fails only if no router has answered.
@@ -85,10 +87,12 @@ func combineQueues(ctx context.Context, l *Look, routers []Router) (*management.
 	whole := l.Scope != nil && l.Scope.WholeMesh()
 	totals, failed := askForQueues(ctx, routers, wordsOf(l.Filter), whole)
 	var answered []string
+	var running []Router
 	for i, r := range routers {
 		delete(totals.absent, r.ID)
 		if failed[i] == nil {
 			answered = append(answered, r.ID)
+			running = append(running, r)
 		}
 	}
 	if len(answered) == 0 {
@@ -101,6 +105,9 @@ func combineQueues(ctx context.Context, l *Look, routers []Router) (*management.
 	}
 	for _, id := range slices.Sorted(maps.Keys(totals.absent)) {
 		l.Failed = append(l.Failed, fmt.Errorf("router %s cannot be reached; see \"sluice stat problems --all\"", id))
+	}
+	if whole && totals.stores {
+		l.noteStopped(ctx, running, "; any stored jobs on its disk are not counted")
 	}
 	complete := whole && len(l.Failed) == 0
 	page := totals.page(complete)
@@ -227,6 +234,7 @@ func sectionOf(r *Record) section {
 		parse = address.ParsePrefix
 	}
 	s.pattern, _ = parse(s.name)
+	s.stores = r.text("acceptWhen") == "stored"
 	_, s.declares = subscription.ParsePublic(s.name)
 	return s
 }
@@ -238,6 +246,7 @@ func (t *queueTotals) add(report *queueReport) {
 	var sections address.Tree[section]
 	declared := make(map[string]section)
 	for _, s := range report.sections {
+		t.stores = t.stores || s.stores
 		if s.declares {
 			declared[s.name] = s
 		}
@@ -262,6 +271,7 @@ func (t *queueTotals) add(report *queueReport) {
 		}
 		total := t.totalOf(name)
 		total.addFigures(r)
+		t.stores = t.stores || total.storedJobs > 0
 		// A router keeps the counters of a queue for a while after its last use, but reports no settings with them.
 		s, _ := sections.Match(name)
 		if settings, ok := management.Plain(r.get("workQueueSettings")).(map[string]any); ok {

@@ -107,7 +107,7 @@ func (l *Look) orderBy(v *View) (names []string) {
 
 // plainValue reports whether the column sorts like its attribute.
 func (c *Column) plainValue() bool {
-	return c.direct && len(c.needs) == 1 && !c.hidesZero && c.display == nil
+	return c.direct && len(c.needs) == 1 && !c.hidesZero && (c.display == nil || c.sortsRaw)
 }
 
 // askBusyFirst runs a query with a limit for a view that hides its idle rows but counts them. The first request applies the

@@ -14,7 +14,7 @@ var traffic = &View{
 		of(text, "address", "address").cut(16),
 		of(count, "senders", "senders"),
 		of(count, "receivers", "receivers"),
-		of(count, "sent", "fromClients").counting(),
+		of(count, "sent", "fromClients").displays(sent).sortsByAttribute().counting(),
 		of(count, "delivered", "toClients").counting(),
 		of(count, "to-brokers", "toBrokers").rank(3).counting(),
 		of(count, "from-brokers", "fromBrokers").rank(3).counting(),
@@ -37,6 +37,18 @@ var traffic = &View{
 		of(text, "last-error", "lastError").rank(4).cut(16),
 		made(text, "outcomes", outcomeSummary, append([]string{"underWay", "failedAttempts"}, outcomes...)...).wrap(18),
 	},
+}
+
+// sent takes the number of messages from the same counters as their outcomes, so that these add up to it. Unlike fromClients, it
+// includes dead letters. A router without lostCopies counts each copy as received, so its fromClients is used.
+func sent(r *Record) any {
+	lostCopies, ok := r.number("lostCopies")
+	if !ok {
+		return words(r.get("fromClients"))
+	}
+	received, _ := r.number("received")
+	fromBrokers, _ := r.number("fromBrokers")
+	return max(received-lostCopies-fromBrokers, 0)
 }
 
 // outcomeSummary lists the counts that are not zero. The outcomes and the messages under way add up to the messages sent. The failures

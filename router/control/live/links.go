@@ -105,8 +105,7 @@ func newSeen(numberBase uint64) seen {
 func (st *State) Watch(now time.Time) {
 	st.sampleThroughput(now)
 	st.sampleMesh(now)
-	st.Shared.Table.Closed.Expire(now)
-	st.Shared.Table.Ledger.Expire(now)
+	st.expireTraffic(now)
 	looked := st.watch(now)
 	sampled := st.sampleFailures(now)
 	if looked || sampled {

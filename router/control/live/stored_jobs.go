@@ -19,7 +19,7 @@ func (st *State) addStoredJobs(t *trafficTable) {
 		row := t.row(q.Key)
 		row.StoredJobs += q.Jobs
 		row.StoredBytes += q.Bytes
-		row.StoredFailed += q.GivenUp + q.DeadLetters + q.Damaged
+		row.StoredFailed += failedAfterStoring(q.Counts)
 		row.Waiting += waitingInSpool(&q)
 		row.DeadLetters = max(row.DeadLetters, q.DeadLetters)
 		if traffic.WorkQueueOf(row) == nil && q.Jobs > 0 { // the configuration has lost its section
@@ -30,6 +30,8 @@ func (st *State) addStoredJobs(t *trafficTable) {
 		}
 	}
 }
+
+func failedAfterStoring(c spool.Counts) uint64 { return c.GivenUp + c.DeadLetters + c.Damaged }
 
 // storedJobs adds the state of the spool to the snapshot. It leaves a queue that is full to the problem of the spool.
 func (v *survey) storedJobs() {

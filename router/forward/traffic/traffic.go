@@ -1,7 +1,7 @@
 package traffic
 
 import (
-	"maps"
+	"slices"
 	"time"
 
 	"sluice/links"
@@ -145,18 +145,36 @@ func (c *Closed) Keep(key string) {
 	}
 }
 
-// Expire drops the keys that have been unused for the retention time.
-func (c *Closed) Expire(now time.Time) {
+// Expire drops the keys that have been unused for the retention time. While at most half of the room is taken, it spares the
+// keys for which hasOutcomes is true, so that the counts of an address last as long as its outcomes.
+func (c *Closed) Expire(now time.Time, hasOutcomes func(key string) bool) {
+	due, crowded := c.due(now)
+	if !crowded {
+		due = slices.DeleteFunc(due, hasOutcomes) // without c.mu, because it takes another lock
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.entries, func(key string, e *entry) bool {
-		expired := now.Sub(e.used) >= retention
-		if expired {
+	for _, key := range due {
+		if e := c.entries[key]; e != nil && e.isDue(now) {
+			delete(c.entries, key)
 			c.bytes -= entryBytes + len(key)
 		}
-		return expired
-	})
+	}
 	if len(c.entries) == 0 {
 		c.entries = nil
 	}
 }
+
+// due returns the keys that have been unused for the retention time, and whether more than half of the room is taken.
+func (c *Closed) due(now time.Time) (keys []string, crowded bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for key, e := range c.entries {
+		if e.isDue(now) {
+			keys = append(keys, key)
+		}
+	}
+	return keys, c.bytes > maxBytes/2
+}
+
+func (e *entry) isDue(now time.Time) bool { return now.Sub(e.used) >= retention }

@@ -19,7 +19,7 @@ func TestClosedIsBoundedAndExpires(t *testing.T) {
 		}
 		time.Sleep(retention)
 		c.Keep("0")
-		c.Expire(time.Now())
+		c.Expire(time.Now(), func(string) bool { return true }) // too crowded to spare any
 		c.Add("new", Client.Counts(0, 3))
 		if got, want := fmt.Sprint(c.All()), "map[0:{1 0 0 2} new:{0 3 0 0}]"; got != want {
 			t.Errorf("got %s, want %s", got, want)

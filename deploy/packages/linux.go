@@ -17,7 +17,7 @@ const (
 	summary     = "AMQP 1.0 message router"
 	description = summary + `
 sluice passes messages between clients, brokers and other routers, by address.
-It stores nothing. It understands the configuration of Qpid Dispatch Router.`
+It needs no disk. It understands the configuration of Qpid Dispatch Router.`
 )
 
 func (r *release) deb(p *program) error {

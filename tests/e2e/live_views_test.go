@@ -204,7 +204,7 @@ func TestLive_ViewsOfAMesh(t *testing.T) {
 			p.add("mesh", s.Mesh, "Joined Radius")
 			p.add("route", s.Mesh.Routers, "")
 			p.add("neighbor", s.Mesh.Neighbors, "ID Cost Lost Streams")
-			p.add("edge", s.Edge, "")
+			p.add("edge", s.Edge, "Uplink Active Interior For In Out Tracked Edges Idle")
 			p.add("measured", liveMobile(s.ByAddress), "Name In Gate NextHops")
 			p.note("lists the dormant address:", slices.Contains(r.Inside().Addresses(), "M0unused"))
 			var types []string

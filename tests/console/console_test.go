@@ -268,8 +268,8 @@ func TestPhoneKeyboardAndDark(t *testing.T) {
 	for _, view := range []string{"Addresses", "Mesh", "Connections", "Links", "Refusals", "Configuration", "Log", "Guide", "Overview"} {
 		press("Menu")
 		const inSight = "[...document.querySelectorAll('header a')].map((a) => a.getBoundingClientRect()).filter((r) => r.width && r.right <= 360).length"
-		if n := browser.Evaluate[int](b, inSight); n != 12 {
-			t.Errorf("the open menu shows %d of 12 entries", n)
+		if n := browser.Evaluate[int](b, inSight); n != 13 {
+			t.Errorf("the open menu shows %d of 13 entries", n)
 		}
 		press(view)
 		if !harness.Eventually(browser.Patience, func() bool {

@@ -73,8 +73,9 @@ func TestAbsentSubscriptionHasOneCommand(t *testing.T) {
 	if out, err := exec.Command(harness.Path(t), strings.Fields(commands[0])[1:]...).CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", commands[0], err, out)
 	}
-	b.WaitFor("has lost 2 messages at router B", "has lost 2 messages at router E", "Its messages come from the publishers of events/#.")
+	b.WaitFor("Its messages come from the publishers of events/#.")
 	b.WaitGone("has no worker")
+	b.WaitGone("Waiting\n6")
 }
 
 func TestStuckGroupIsVisible(t *testing.T) {

@@ -18,6 +18,7 @@ func TestURLs(t *testing.T) {
 		"subscriptions":     "Subscriptions",
 		"trace":             "Trace",
 		"tap":               "Tap",
+		"find":              "Find",
 		"mesh":              "Mesh",
 		"router/test":       "Mesh",
 		"connections":       "Connections",

@@ -1,6 +1,8 @@
 package e2e
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -246,6 +248,17 @@ func unanswered(r *bubble.Router, role config.Role) *bubble.Router {
 	return r
 }
 
+// withEmptyList gives the routers A and E the directory of an earlier run, in which the mesh had no durable subscription.
+func withEmptyList(t *testing.T, o bubble.Options) bubble.Options {
+	dir := t.TempDir()
+	for _, id := range []string{"A", "E"} {
+		if err := os.WriteFile(filepath.Join(dir, id+".subscriptions"), []byte(`{"version": 1, "subscriptions": []}`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return withDirectory(o, dir)
+}
+
 func TestStartup_Waits(t *testing.T) {
 	lone := func(t *testing.T) *bubble.Router { return bubble.NewMesh(t, startupOptions, "A").Router("A") }
 	refused := func(mode config.Mode, role config.Role) func(*testing.T) *bubble.Router {
@@ -254,7 +267,7 @@ func TestStartup_Waits(t *testing.T) {
 			o.Configure = func(c *config.Config) {
 				c.Connectors = []config.Connector{{Name: "c", Host: "nobody", Port: "1", Role: role, Cost: 1, Limits: bubble.Limits()}}
 			}
-			o = withDirectory(o, t.TempDir()) // without one, durable messages wait for as long as the router is cut off
+			o = withEmptyList(t, o) // without a list, durable messages wait for as long as the router is cut off
 			if mode == config.EdgeMode {
 				return bubble.NewEdge(t, o, "E")
 			}
@@ -277,10 +290,10 @@ func TestStartup_Waits(t *testing.T) {
 		"refused connector":     {start: refused(config.Interior, config.RoleInterRouter), durable: 10 * time.Second},
 		"refused uplink":        {start: refused(config.EdgeMode, config.RoleEdge)},
 		"unanswered connector": {func(t *testing.T) *bubble.Router {
-			return unanswered(bubble.NewMesh(t, withDirectory(startupOptions, t.TempDir()), "A").Router("A"), config.RoleInterRouter)
+			return unanswered(bubble.NewMesh(t, withEmptyList(t, startupOptions), "A").Router("A"), config.RoleInterRouter)
 		}, 10 * time.Second, 10 * time.Second},
 		"unanswered uplink": {func(t *testing.T) *bubble.Router {
-			return unanswered(bubble.NewEdge(t, withDirectory(startupOptions, t.TempDir()), "E"), config.RoleEdge)
+			return unanswered(bubble.NewEdge(t, withEmptyList(t, startupOptions), "E"), config.RoleEdge)
 		}, 10 * time.Second, 10 * time.Second},
 		"joined": {start: func(t *testing.T) *bubble.Router {
 			return bubble.NewMesh(t, startupOptions, "A", "B").Line().Router("B")

@@ -319,7 +319,9 @@ func TestMeshUsers(t *testing.T) {
 		local, ann := m.login("rome", m.asUser("local", "secret")), m.login("rome", m.asUser("ann", "secret"))
 		bob, eve := m.login("rome", m.asUser("bob", "secret")), m.login("shop", m.asUser("eve", "secret"))
 		m.refused("a wrong password", clientAt("shop"), m.asUser("ann", "wrong"))
-		m.refused("an edge site without --users", clientAt("kiosk"), m.asUser("ann", "secret"))
+		for range 3 { // fewer failures may be typing mistakes, and are no problem
+			m.refused("an edge site without --users", clientAt("kiosk"), m.asUser("ann", "secret"))
+		}
 		time.Sleep(2 * time.Second)
 		if problems := fmt.Sprint(m.routers["kiosk"].Inside().Problems()); !strings.Contains(problems, "mesh update kiosk --users=yes") {
 			m.Errorf("kiosk names no remedy: %s", problems)

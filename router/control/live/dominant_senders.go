@@ -142,6 +142,7 @@ func (d *dominance) judgeRivals(a *forward.Address, s *senderSample, total int64
 	if a == nil {
 		return
 	}
+	d.WorkQueue = a.Control().Treatment().WorkQueue
 	// The order of the readings keeps a delivery to a client that happens between them from counting as passed on.
 	from, egress := a.Stats.FromRouters.Load(), a.Stats.Egress.Load()
 	toClients := a.Traffic().ToClients

@@ -229,6 +229,9 @@ func (s *Snapshot) dominantSender(d *DominantSender) measure.Problem {
 		p.Advice = "A batch needs no action. If other senders wait behind it, add receivers, or limit its user with maxMessagesPerSecond. See the senders"
 		p.Command = withPattern(seeTraffic, name) + " --all"
 	}
+	if d.Alone && d.WorkQueue { // so that the entry keeps its heading while the workers' router takes the backlog for shrinking
+		p.Heading = fmt.Sprintf(slowWorkersHeading, measure.Cut(name, maxHeadingName))
+	}
 	return p
 }
 

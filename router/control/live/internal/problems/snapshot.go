@@ -254,6 +254,8 @@ type DominantSender struct {
 	Limit int     // the user's maxMessagesPerSecond; 0 for none
 	Alone bool    // this router knows of no other sender, although there may be some
 
+	WorkQueue bool // the address is one
+
 	InFlight, Total int64 // messages of this sender, and of all clients of this router
 }
 

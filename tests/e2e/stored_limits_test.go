@@ -130,7 +130,7 @@ func TestStored_ManyQueuesInLittleMemory(t *testing.T) {
 			hung.MustReceiver(fmt.Sprint("q/", q), holdingWorker)
 		}
 		wait(5)
-		if memory := d.Memory(); memory.Available() < -memory.Limit()/32 {
+		if memory := d.Memory(); memory.Available() < -memory.Limit()/5 { // all queues may read once more at the same moment
 			t.Errorf("with workers that hang, the jobs take %d of %d bytes", memory.InUse(), memory.Limit())
 		}
 		last := logNumbers(d.client(), fmt.Sprint("q/", queues-1), busyWorker)

@@ -22,7 +22,7 @@ const goShare = 0.9
 
 // executableBytes is how much of the executable becomes resident, and a margin, since the runtime's limit is soft.
 // Together that is nine tenths of its loaded size.
-const executableBytes = 32_500_000
+const executableBytes = 33_000_000
 
 // initialMemoryLimit is GOMEMLIMIT as the runtime has parsed it.
 var initialMemoryLimit = debug.SetMemoryLimit(-1)
